@@ -30,6 +30,7 @@
 #include "broker/partition/core/sync_probe.h"
 #include "broker/partition/high_watermark_file.h"
 #include "broker/relay/relay.h"
+#include "broker/remote_plane.h"
 #include "broker/replication/follow_call.h"
 #include "broker/replication/isr_reporter.h"
 #include "broker/replication/leader_links.h"
@@ -184,6 +185,7 @@ class RunningBroker final : public BrokerProcess {
                           groups_->router()->coordinator().transactions(),
                           groups_->writer());
     data_->SetQueues(groups_->queues(), groups_->dispatcher());
+    RETURN_IF_ERROR(StartRemote());
     transaction_peer_ = MakeTransactionPeerService(data_->context());
     RETURN_IF_ERROR(groups_->Start());
     const v1::ListenerConfig& peer = config_.listeners().peer();
@@ -227,6 +229,7 @@ class RunningBroker final : public BrokerProcess {
             .add_findings =
                 [this](internal::v1::BrokerFaults* faults) {
                   access_->AddFindings(faults);
+                  remote_->AddFindings(faults);
                   groups_->router()->coordinator().AddFindings(faults);
                   groups_->dispatcher()->context().AddFindings(faults);
                 }});
@@ -323,6 +326,7 @@ class RunningBroker final : public BrokerProcess {
     // Relayed calls need the loop of the groups to end.
     if (peers_.listener != nullptr) peers_.listener->Shutdown(kCallsPatience);
     if (access_ != nullptr) access_->Stop();
+    if (remote_ != nullptr) remote_->Stop();
     if (groups_ != nullptr) groups_->Stop();
     std::optional<BrokerEpoch> epoch;
     if (data_ != nullptr) closed = data_->CloseLogs(kLogsPatience);
@@ -381,6 +385,30 @@ class RunningBroker final : public BrokerProcess {
          .credentials = [tls = security_->to_peers()] {
            return tls == nullptr ? nullptr : tls->Current(/*connecting=*/true);
          }});
+  }
+
+  absl::Status StartRemote() {
+    Coordinator& coordinator = groups_->router()->coordinator();
+    remote_ = std::make_unique<RemotePlane>(
+        &config_, &clock_, &published_state_.metadata,
+        RemoteDeps{.self = BrokerId(config_.node().id()),
+                   .table = data_->table(),
+                   .reporter = connections_.reporter.get(),
+                   .peers = coordinator.peers(),
+                   .pause = std::bind_front(&Coordinator::PauseTransactions,
+                                            &coordinator),
+                   .saved = [this] { return saved_->written(); },
+                   .clock = data_->clock_watch(),
+                   .disk = data_->disk(),
+                   .files = &files_,
+                   .data_dir = directory_->path(),
+                   .registry = &registry_,
+                   .seed = env::RandomSeed()});
+    data_->SetRemote([this] {
+      RemoteAgent* const agent = remote_->agent();
+      return agent == nullptr ? nullptr : agent->admin();
+    });
+    return remote_->Start();
   }
 
   void ConnectToNodes(uint64_t seed) {
@@ -450,9 +478,10 @@ class RunningBroker final : public BrokerProcess {
         .security = access_->security(),
         .schemas = schemas_->registry()});
     options.services = server.services->All();
-    server.recovery = std::make_unique<SavedMetadataService>(
-        SavedMetadataService::Deps{threads_.workers(), directory_.get(),
-                                   saved_.get(), membership_->outdated()});
+    server.recovery =
+        std::make_unique<SavedMetadataService>(SavedMetadataService::Deps{
+            threads_.workers(), directory_.get(), saved_.get(),
+            membership_->outdated(), config_.node().rack()});
     options.services.push_back(
         {internal::v1::Recovery::service_full_name(), server.recovery.get()});
     rpc::Admission::Options admission = access_->AdmissionFor(&server.context);
@@ -658,6 +687,7 @@ class RunningBroker final : public BrokerProcess {
   std::unique_ptr<KafkaPlane> kafka_;
   std::unique_ptr<DataPlane> data_;
   BrokerThreads threads_;
+  std::unique_ptr<RemotePlane> remote_;
   std::unique_ptr<GroupPlane> groups_;
   std::unique_ptr<AccessPlane> access_;
   std::unique_ptr<Membership> membership_;

@@ -3,6 +3,7 @@
 #include "broker/requests/log_dirs.h"
 #include "broker/service/groups_service.h"
 #include "broker/service/queues_service.h"
+#include "broker/service/remote_service.h"
 #include "broker/service/transactions_service.h"
 
 namespace barnabas::broker {
@@ -27,7 +28,8 @@ BrokerServices::BrokerServices(const Deps& deps)
           MakeSecurityService(deps.context, deps.forwarder, deps.security)),
       schemas_(MakeSchemasService(deps.schemas)),
       mirrors_(deps.context, deps.forwarder),
-      queues_(MakeQueuesService(deps.context, deps.forwarder)) {}
+      queues_(MakeQueuesService(deps.context, deps.forwarder)),
+      remote_(MakeRemoteService(deps.context)) {}
 
 std::vector<rpc::ServedService> BrokerServices::All() {
   return {
@@ -45,6 +47,7 @@ std::vector<rpc::ServedService> BrokerServices::All() {
       {kSchemasService, schemas_.get()},
       {v1::Mirrors::service_full_name(), &mirrors_},
       {kQueuesService, queues_.get()},
+      {kRemoteService, remote_.get()},
   };
 }
 
@@ -62,7 +65,8 @@ std::vector<std::string> BrokerServices::Names() {
           kSecurityService,
           kSchemasService,
           v1::Mirrors::service_full_name(),
-          kQueuesService};
+          kQueuesService,
+          kRemoteService};
 }
 
 }  // namespace barnabas::broker

@@ -65,6 +65,7 @@ class BrokerServices {
   const std::unique_ptr<grpc::Service> schemas_;
   MirrorsService mirrors_;
   const std::unique_ptr<grpc::Service> queues_;
+  const std::unique_ptr<grpc::Service> remote_;
 };
 
 }  // namespace barnabas::broker

@@ -77,6 +77,9 @@ class DataPlane {
     context_.queues = queues;
     context_.dispatcher = dispatcher;
   }
+  void SetRemote(std::function<RemoteAdmin*()> remote) {
+    context_.remote = std::move(remote);
+  }
   rpc::CallMetrics* calls() { return service_metrics_.calls(); }
   DiskGuard* disk() { return &disk_; }
   HeartbeatExchange* heartbeats() { return &heartbeats_; }

@@ -52,6 +52,11 @@ image::ClusterImage SavedMetadata::image() const {
   return image_;
 }
 
+image::ClusterImage SavedMetadata::written() const {
+  absl::MutexLock lock(&mutex_);
+  return written_;
+}
+
 void SavedMetadata::Save(const image::ClusterImage& image) {
   absl::MutexLock lock(&mutex_);
   image_ = image;
@@ -89,7 +94,11 @@ bool SavedMetadata::WriteIfChanged() {
         << "The metadata cannot be saved; the broker continues and tries "
         << "again: " << written.message();
   }
-  if (written.ok()) return true;
+  if (written.ok()) {
+    absl::MutexLock lock(&mutex_);
+    written_ = image;
+    return true;
+  }
   // The incomplete file, if there is one, must not occupy a full disk.
   deps_.files->RemoveFile(path_ + std::string(log::kTemporarySuffix))
       .IgnoreError();

@@ -40,6 +40,8 @@ class SavedMetadata {
 
   // The newest image, also if it is not written yet. Version -1 without one.
   image::ClusterImage image() const;
+  // The last image that this run has written to the file.
+  image::ClusterImage written() const;
   void Save(const image::ClusterImage& image);
   // Ends the thread and writes the newest image. Blocks.
   void Stop();
@@ -55,6 +57,7 @@ class SavedMetadata {
 
   mutable absl::Mutex mutex_;
   image::ClusterImage image_ ABSL_GUARDED_BY(mutex_);
+  image::ClusterImage written_ ABSL_GUARDED_BY(mutex_);
   // Whether the file is older than the image.
   bool changed_ ABSL_GUARDED_BY(mutex_) = false;
   // Whether the thread writes or pauses.

@@ -17,6 +17,7 @@ internal::v1::DescribeMetadataResponse SavedMetadataService::Describe(
   response.set_cluster_id(identity.cluster_id.ToString());
   response.set_node_id(identity.node_id.value());
   response.set_directory_id(identity.directory_id.ToString());
+  response.set_rack(deps_.rack);
   const absl::Status outdated = deps_.outdated->status();
   response.set_outdated(std::string(outdated.message()));
   response.set_outdated_hint(HintOf(outdated));

@@ -22,6 +22,7 @@ class SavedMetadataService final
     const log::LogDirectory* directory = nullptr;
     const SavedMetadata* saved = nullptr;
     const OutdatedControllers* outdated = nullptr;
+    std::string rack = {};
   };
 
   explicit SavedMetadataService(const Deps& deps) : deps_(deps) {}

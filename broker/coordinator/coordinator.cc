@@ -301,4 +301,23 @@ absl::Status Coordinator::EnsureTopic(const InternalTopic& topic) {
   return (&topic == &kGroupState ? groups_ : transactions_).EnsureTopic();
 }
 
+void Coordinator::PauseTransactions(absl::Duration time,
+                                    std::function<void()> done) {
+  deps_.loop->PostAlways([this, time, done = std::move(done)] {
+    transactions_.ForEach<LogRounds>(
+        [time](LogRounds& each) { each.Pause(time); });
+    AwaitStoredRounds(deps_.loop->clock().Monotonic() + time, done);
+  });
+}
+
+void Coordinator::AwaitStoredRounds(absl::Duration until,
+                                    const std::function<void()>& done) {
+  bool storing = false;
+  transactions_.ForEach<LogRounds>(
+      [&](const LogRounds& each) { storing |= each.IsStoring(); });
+  if (!storing || deps_.loop->clock().Monotonic() >= until) return done();
+  deps_.loop->After(absl::Milliseconds(1),
+                    [this, until, done] { AwaitStoredRounds(until, done); });
+}
+
 }  // namespace barnabas::broker

@@ -95,6 +95,11 @@ class Coordinator {
   // Begins to create the topic if it is missing, and fails until it exists.
   absl::Status EnsureTopic(const InternalTopic& topic = kGroupState);
 
+  // Pauses the rounds of transactions for `time`, or continues them if that is
+  // zero. Calls `done` when none is being stored, or the time has passed.
+  // Thread-safe.
+  void PauseTransactions(absl::Duration time, std::function<void()> done);
+
   OffsetApplier& applier() { return applier_; }
 
   // Adds a warning while a restore may have torn transactions that are not
@@ -105,6 +110,8 @@ class Coordinator {
   void UpdateShards();
   void Tick();
   void WatchComparisons();
+  void AwaitStoredRounds(absl::Duration until,
+                         const std::function<void()>& done);
   // Returns the shard if it accepts requests.
   absl::StatusOr<std::shared_ptr<Shard>> Find(PartitionIndex index);
   void ServeSubject(const transaction::Call& call, TransactionDone done);

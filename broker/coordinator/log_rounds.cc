@@ -133,7 +133,8 @@ void LogRounds::BeginRound() {
   round_scheduled_ = false;
   // The table may be unusable although its notification has not run yet.
   OnTableChanged();
-  if (state_ != State::kIdle) return;
+  if (state_ != State::kIdle || loop_->clock().Monotonic() < paused_until_)
+    return;
   const absl::StatusOr<bool> saving = StoreRowsAgain();
   if (!saving.ok()) return OnReadFailed(saving.status());
   if (*saving) return;

@@ -53,6 +53,13 @@ class LogRounds : public std::enable_shared_from_this<LogRounds> {
   // Call it first, and then at regular intervals.
   void Tick();
   void OnTableChanged();
+  // No round begins for this time. The next Tick after it continues, and so
+  // does a time of zero.
+  void Pause(absl::Duration time) {
+    paused_until_ = loop_->clock().Monotonic() + time;
+    if (time == absl::ZeroDuration()) ScheduleRound();
+  }
+  bool IsStoring() const { return state_ == State::kStoring; }
   // Ends all calls with `error`, because the broker no longer leads.
   virtual void Stop(const absl::Status& error) = 0;
   // Call it at regular intervals.
@@ -114,6 +121,7 @@ class LogRounds : public std::enable_shared_from_this<LogRounds> {
   bool asking_ = false;
   bool round_scheduled_ = false;
   Offset awaited_;
+  absl::Duration paused_until_ = -absl::InfiniteDuration();
   // The batches of this round that are not appended yet.
   std::deque<Batch> batches_;
   // If the log gives up damaged records, the table may still have them. The

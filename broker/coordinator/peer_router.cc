@@ -122,7 +122,9 @@ void PeerRouter::Attempt(uint64_t id) {
   const image::ClusterImage image = deps_.partitions->image();
   const CallTarget target = TargetOf(image, *routed.call);
   // The caller knew the topic, so it was deleted. It needs no marker.
-  if (target.internal == nullptr && target.topic == nullptr) {
+  const BrokerId named(routed.call->subject().broker_id());
+  if (named == BrokerId(0) && target.internal == nullptr &&
+      target.topic == nullptr) {
     if (routed.call->has_mark()) return done(transaction::Answer());
     return done(MakeError(ErrorCode::kUnknownTopic, "the topic was deleted",
                           "`barnabas topic list`"));
@@ -131,6 +133,7 @@ void PeerRouter::Attempt(uint64_t id) {
   routed.broker = state == nullptr || state->leader == kNoBroker
                       ? deps_.self
                       : state->leader;
+  if (named > BrokerId(0)) routed.broker = named;
   if (routed.broker == deps_.self) return deps_.serve(routed.call, done);
   const image::BrokerState* const broker = image.FindBroker(routed.broker);
   const image::BrokerEndpoint* const peer =
@@ -214,8 +217,11 @@ void PeerRouter::Tick() {
   std::vector<uint64_t> due;
   for (auto& [id, routed] : calls_) {
     // A broker that hangs keeps its connections open.
-    if (routed.attempt != 0 && routed.broker != deps_.self &&
-        now - routed.attempted_at >= kRouterTick) {
+    if (routed.call->subject().broker_id() > 0) {
+      const image::BrokerState* const named = image.FindBroker(routed.broker);
+      if (named == nullptr || named->fenced) Abandon(routed);
+    } else if (routed.attempt != 0 && routed.broker != deps_.self &&
+               now - routed.attempted_at >= kRouterTick) {
       const image::PartitionState* const state =
           StateOf(TargetOf(image, *routed.call));
       if (state == nullptr || state->leader != routed.broker ||

@@ -217,6 +217,10 @@ absl::StatusOr<std::optional<std::vector<LogRounds::Batch>>> Shard::Plan() {
   // After the wall clock was set, all offsets may look old.
   if (deps_.clock != nullptr && !deps_.clock->MayDeleteByAge())
     metadata.retention_ms.reset();
+  const Offset restored_end(
+      metadata.image.RemoteOf(partition().key()).restored_end());
+  metadata.just_restored =
+      restored_end > Offset(0) && restored_end == partition().high_watermark();
   return core_->Plan(metadata, Now());
 }
 

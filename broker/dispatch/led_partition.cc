@@ -127,7 +127,6 @@ void LedPartition::OnLoaded(const absl::StatusOr<CoordinatorAnswer>& answer) {
 absl::Status LedPartition::Restore(const CoordinatorAnswer& answer) {
   ASSIGN_OR_RETURN(const Partition::Positions positions,
                    partition_->Serve(epoch_));
-  ASSIGN_OR_RETURN(const auto log, partition_->Log());
   queue_id_ = answer.value().id();
   const image::ClusterImage image = context_->broker().table->image();
   if (!answer.progress().has_end() && !answer.is_new_partition() &&
@@ -145,7 +144,7 @@ absl::Status LedPartition::Restore(const CoordinatorAnswer& answer) {
   }
   const int64_t offsets = progress_.Rewind(
       {positions.log_start, positions.log_end},
-      [&](LeaderEpoch epoch) { return log->EndOfEpoch(epoch); });
+      [&](LeaderEpoch epoch) { return partition_->EndOfEpoch(epoch); });
   LOG_IF(WARNING, offsets > 0)
       << "The log has lost records, so " << Name() << " goes back by "
       << offsets << " offsets to " << progress_.end();
@@ -238,7 +237,8 @@ void LedPartition::CheckLogStart(const image::ClusterImage& image,
   Offset checked = log_start;
   if (state->replicas.size() > 1) {
     checked = std::min(
-        log_start, std::max(partition_->confirmed_start(), state->log_start));
+        log_start, std::max({partition_->confirmed_start(), state->log_start,
+                             partition_->remote().start}));
   }
   removed_end_ = std::max(removed_end_, checked);
   // Followers confirm a start only once, and not again for a later leader.
@@ -320,6 +320,7 @@ absl::StatusOr<LedPartition::Readiness> LedPartition::Prepare(
   if (confirmed_at_ < since ||
       (has_work && now - confirmed_at_ > kConfirmationAge))
     return Readiness::kPending;
+  if (now < paused_until_ && IsDownloading(paused_)) return Readiness::kPending;
   if (now < paused_until_) return paused_;
   if (has_work) return Readiness::kReady;
   AwaitRecords();
@@ -327,6 +328,14 @@ absl::StatusOr<LedPartition::Readiness> LedPartition::Prepare(
 }
 
 void LedPartition::Pause(const absl::Status& why) {
+  if (IsDownloading(why)) {
+    paused_ = why;
+    paused_until_ = context_->Monotonic() + kDownloadPoll;
+    loop_->After(kDownloadPoll, [weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->on_change_();
+    });
+    return;
+  }
   paused_ = why;
   paused_until_ = context_->Monotonic() + kRetryPause;
 }
@@ -450,11 +459,11 @@ void LedPartition::Write() {
   write_posted_ = false;
   if (!ended_.ok()) return;
   // The epochs of another leader's log would be wrong for this end.
-  const auto log = partition_->Log();
-  if (log.ok() && progress_.changed()) {
-    if (const auto epoch = (*log)->EpochAt(progress_.end().Plus(-1))) {
-      progress_.NoteEpoch(
-          *epoch, [&](LeaderEpoch each) { return (*log)->EndOfEpoch(each); });
+  if (partition_->Log().ok() && progress_.changed()) {
+    if (const auto epoch = partition_->EpochAt(progress_.end().Plus(-1))) {
+      progress_.NoteEpoch(*epoch, [&](LeaderEpoch each) {
+        return partition_->EndOfEpoch(each);
+      });
     }
   }
   const absl::Status leads = partition_->Serve(epoch_).status();

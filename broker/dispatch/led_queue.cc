@@ -303,6 +303,7 @@ absl::StatusOr<Readiness> LedQueue::TryPartition(Demand& demand, size_t index,
   led->Continue();
   if (!lease.ok()) {
     led->Pause(lease.status());
+    if (IsDownloading(lease.status())) return Readiness::kPending;
     return lease.status();
   }
   if (*lease == 0) {

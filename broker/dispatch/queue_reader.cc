@@ -26,7 +26,8 @@ constexpr int64_t kDeliveryBytes = queue::LeaseToken::kTextBytes + 32;
 // Records that are read at once while their keys are not free.
 constexpr int64_t kKeyScanRecords = 256;
 
-absl::Status NotReadable(Offset offset) {
+absl::Status NotReadable(const Partition& partition, Offset offset) {
+  if (offset < partition.remote().end) return Downloading();
   return MakeError(ErrorCode::kLeaderNotAvailable,
                    absl::StrCat("the leader cannot read offset ",
                                 offset.value(), " at the moment"),
@@ -160,7 +161,8 @@ absl::Status QueueReader::Read(PartitionReader& reader, Offset from,
   if (IsMalformedBatch(status))
     status = reader.ReadStructured(room, buffers, records).status();
   // Retention has moved on since the last Update.
-  if (CodeOf(status) == ErrorCode::kOffsetOutOfRange) return NotReadable(from);
+  if (CodeOf(status) == ErrorCode::kOffsetOutOfRange)
+    return NotReadable(*partition_, from);
   RETURN_IF_ERROR(context_->broker().fallback->ForReader(partition_, status));
   if (records->records().empty()) return absl::OkStatus();
   // Only the first record can exceed the room.
@@ -183,7 +185,7 @@ absl::StatusOr<std::optional<v1::Record>> QueueReader::ReadAt(Offset offset) {
   if (IsMalformedBatch(status) && OffsetRangeOf(status)->begin > offset)
     return std::nullopt;
   RETURN_IF_ERROR(status);
-  if (behind_.next() <= offset) return NotReadable(offset);
+  if (behind_.next() <= offset) return NotReadable(*partition_, offset);
   if (read.records().empty() || read.records(0).offset() != offset.value())
     return std::nullopt;
   return std::make_optional(std::move(*read.mutable_records(0)));
@@ -205,7 +207,7 @@ absl::Status QueueReader::ReadNew(int64_t count, v1::RecordBatch* records) {
     return absl::OkStatus();
   }
   RETURN_IF_ERROR(status);
-  if (ahead_.next() == from) return NotReadable(from);
+  if (ahead_.next() == from) return NotReadable(*partition_, from);
   progress_->Advance(records->records().empty()
                          ? ahead_.next()
                          : Offset(records->records(0).offset()));
@@ -323,10 +325,10 @@ absl::StatusOr<ReadResult> QueueReader::ReadBatches(Offset from,
   absl::StatusOr<ReadResult> read =
       behind_.ReadEncoded({.bytes = bytes}, context_->broker().buffers);
   if (CodeOf(read.status()) == ErrorCode::kOffsetOutOfRange)
-    return NotReadable(from);
+    return NotReadable(*partition_, from);
   RETURN_IF_ERROR(
       context_->broker().fallback->ForReader(partition_, read.status()));
-  if (behind_.next() == from) return NotReadable(from);
+  if (behind_.next() == from) return NotReadable(*partition_, from);
   return read;
 }
 

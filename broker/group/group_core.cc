@@ -67,7 +67,10 @@ absl::StatusOr<std::optional<std::vector<Batch>>> GroupCore::Plan(
       metadata.topics_version != metadata_.topics_version;
   metadata_ = metadata;
   now_ = now;
-  if (!std::exchange(staged_loaded_, true)) staged_.Load();
+  if (!std::exchange(staged_loaded_, true)) {
+    staged_.Load();
+    if (metadata.just_restored) RemoveRestoredMembers();
+  }
   if (topics_changed) {
     queues_.OnTopicsChanged();
     for (auto& [name, group] : groups_)
@@ -238,6 +241,25 @@ void GroupCore::RemoveOverdueMembers() {
                          " within ", text(member.value.rebalance_timeout_ms)));
       }
     }
+  }
+}
+
+void GroupCore::RemoveRestoredMembers() {
+  constexpr v1::RebalanceCause kCause = v1::REBALANCE_CAUSE_MEMBER_FENCED;
+  const std::string what = "had joined before the cluster was restored";
+  std::vector<std::string> names;
+  table_.ForEachGroup("", [&](const std::string& name) {
+    names.push_back(name);
+    return true;
+  });
+  for (const std::string& name : names) {
+    if (Group(name, &table_, now_).idle()) continue;
+    Group& group = Use(name);
+    while (!group.members().empty())
+      Fence(group, std::string(group.members().begin()->first), kCause, what);
+    for (ClassicGroup& classic = group.classic(); !classic.members().empty();)
+      classic.Remove(std::string(classic.members().begin()->first), kCause,
+                     what, now_);
   }
 }
 

@@ -114,6 +114,8 @@ class GroupCore {
     std::optional<int64_t> retention_ms;
     // How long an empty classic group waits for further members.
     absl::Duration initial_rebalance_delay = {};
+    // The log has nothing but what a restore of the cluster has brought back.
+    bool just_restored = false;
   };
 
   struct Replies {
@@ -180,6 +182,8 @@ class GroupCore {
   void HandleQueue();
   void ExtendTimeouts(absl::Duration by);
   void RemoveOverdueMembers();
+  // They could commit offsets of records that the restore has lost.
+  void RemoveRestoredMembers();
   // Continues the pass over all stored groups, which expires offsets and finds
   // the groups whose members did not return after the coordinator moved.
   void Sweep();

@@ -188,6 +188,10 @@ const std::vector<FetchedPartition*>& FetchState::Changed(
 }
 
 void FetchState::Watch(FetchedPartition& fetched) {
+  // A reader of evicted records waits for their download.
+  const bool evicted =
+      fetched.offset < fetched.positions.local_start && fetched.status.ok();
+  if (evicted) Unwatch(fetched);
   if (fetched.registration != 0 || closed_) return;
   fetched.registration = ++registrations_;
   Woken woken(fetched.topic->partitions.at(fetched.index),
@@ -206,8 +210,10 @@ void FetchState::Watch(FetchedPartition& fetched) {
   };
   // With too many readers, this one looks again soon.
   if (!fetched.partition->readers()
-           ->Await(WaiterIdOf(fetched), fetched.positions.EndFor(isolation_),
-                   on_change, isolation_)
+           ->Await(
+               WaiterIdOf(fetched),
+               evicted ? fetched.offset : fetched.positions.EndFor(isolation_),
+               on_change, isolation_)
            .ok())
     on_change(false);
 }

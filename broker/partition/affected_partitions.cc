@@ -5,6 +5,7 @@
 #include "metadata/image/features.h"
 #include "metadata/image/image_changes.h"
 #include "metadata/image/image_diff.h"
+#include "metadata/image/image_parts.h"
 #include "proto/types/host_port.h"
 
 namespace barnabas::broker {
@@ -89,7 +90,12 @@ std::set<TopicPartition> AffectedPartitions(const image::ClusterImage& before,
       AddPartitionsOf(target.FindTopic(topic), &affected);
     }
   }
-  const bool all = SharedSettingsChanged(changes, self) || changes.features;
+  before.parts()->remote.ForEachDifference(
+      target.parts()->remote, [&](const TopicPartition& key, const auto*,
+                                  const auto*) { affected.insert(key); });
+  const bool all =
+      SharedSettingsChanged(changes, self) || changes.features ||
+      before.remote_store().source() != target.remote_store().source();
   const std::set<BrokerId> changed =
       ChangedBrokers(before, target, changes, self);
   if (!all && changed.empty()) return affected;

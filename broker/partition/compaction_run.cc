@@ -86,7 +86,9 @@ void CompactionRun::AwaitDurable(Offset end, int tries) {
   const auto log = partition_->Log();
   if (!log.ok()) return Finish(log.status());
   const Offset synced = (*log)->facts().synced_end;
-  if (synced >= end && now->high_watermark >= end) {
+  if (synced >= end && now->high_watermark >= end &&
+      (partition_->tier().compaction_limit() >= end ||
+       tries == kDurableTriesMax)) {
     goal_ = end;
     return BeginPass();
   }
@@ -109,7 +111,8 @@ void CompactionRun::BeginPass() {
       [this](const PartitionSettings&, Offset high_watermark,
              log::PartitionLog* log) {
         log::CompactionRequest request;
-        request.limit = log->StableEnd(high_watermark).end;
+        request.limit = std::min(log->StableEnd(high_watermark).end,
+                                 partition_->tier().compaction_limit());
         request.memory_bytes_max = options_.memory_bytes_max;
         request.secret = options_.secret;
         request.keep_tombstones = options_.keep_tombstones;

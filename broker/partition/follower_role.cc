@@ -183,6 +183,11 @@ void FollowerRole::Truncate(const internal::v1::LogDivergence& divergence) {
               << " uncommitted offsets from " << end << " on are removed, "
               << "because the leader does not have them";
   }
+  // An empty log at `end` would lack the producers of the earlier records.
+  const auto manifest = owner_->tier().manifest();
+  if (end < facts.log_start && manifest != nullptr &&
+      manifest->end >= facts.log_start)
+    return RestartAtRemoteEnd(facts.log_start);
   LowerHighWatermark(end);
   ChangeLog([owner = owner_, end, from, cause](log::PartitionLog* log) {
     if (!cause.empty()) RETURN_IF_ERROR(owner->KeepBatches(*log, from, cause));
@@ -236,7 +241,30 @@ void FollowerRole::Refuse(Offset begin) {
   Retry(why);
 }
 
+void FollowerRole::RestartAtRemoteEnd(Offset least) {
+  const auto manifest = owner_->tier().manifest();
+  if (manifest == nullptr || manifest->end < least) return Retry(Downloading());
+  const Offset from = EndOfUploaded(*log_, *manifest);
+  const replica::Removal removal = from < log_->facts().log_end
+                                       ? DecideFrom(from)
+                                       : replica::Removal::kDelete;
+  if (removal == replica::Removal::kRefuse) return Refuse(from);
+  LOG(INFO) << "Partition " << source_->key << " is copied from offset "
+            << manifest->end
+            << " on, because the object store has the earlier records";
+  LowerHighWatermark(std::min(from, manifest->end));
+  ChangeLog([owner = owner_, manifest, from, removal](log::PartitionLog* log) {
+    if (removal == replica::Removal::kSetAside)
+      RETURN_IF_ERROR(owner->KeepBatches(
+          *log, from,
+          "neither the leader nor the object store has these records"));
+    return log->RestartWith(manifest->end, manifest->producers);
+  });
+}
+
 void FollowerRole::Restart(const internal::v1::RestartLog& restart) {
+  if (restart.remote_end() > 0)
+    return RestartAtRemoteEnd(Offset(restart.remote_end()));
   const Offset begin(restart.begin());
   const Offset floor(restart.tombstone_floor());
   const log::PartitionLog::Facts facts = log_->facts();

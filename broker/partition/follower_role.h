@@ -50,6 +50,7 @@
 #include "broker/partition/core/removal_rules.h"
 #include "broker/partition/disk_guard.h"
 #include "broker/partition/log_syncer.h"
+#include "broker/partition/remote_tier.h"
 #include "broker/partition/replica_network.h"
 #include "broker/partition/replication_metrics.h"
 #include "proto/types/offsets.h"
@@ -90,6 +91,7 @@ class FollowerRole final : private CopyEvents {
     // The log accepts no more batches.
     virtual void OnLogFailed(const absl::Status& why) = 0;
     virtual bool IsCompacted() const = 0;
+    virtual RemoteTier& tier() const = 0;
     // Whether damage was found in the log, so that it will be replaced.
     virtual bool IsDamaged() const = 0;
     virtual bool IsInSyncHere() const = 0;
@@ -139,6 +141,8 @@ class FollowerRole final : private CopyEvents {
   void OnAgreed(const internal::v1::ReplicaMark& mark);
   void Truncate(const internal::v1::LogDivergence& divergence);
   void Restart(const internal::v1::RestartLog& restart);
+  // Begins again at the end of a manifest that reaches `least`.
+  void RestartAtRemoteEnd(Offset least);
   // Decides about the records from `begin` on, which the leader lacks.
   replica::Removal DecideFrom(Offset begin) const;
   // Keeps the log and asks the controller to compare the logs.

@@ -20,6 +20,11 @@ absl::Status HighWatermarkWaiters::Await(uint64_t id, Offset offset, Wake wake,
     absl::MutexLock lock(&mutex_);
     awaited_ = true;
     Queue& queue = isolation == Isolation::kCommitted ? stable_ : all_;
+    if (const auto held = held_.find(offset);
+        held != held_.end() && queue.end.has_value()) {
+      held->second[id] = std::move(wake);
+      return absl::OkStatus();
+    }
     if (queue.end.has_value() && *queue.end <= offset) {
       if (queue.readers.Add(id, offset, {offset, std::move(wake)}))
         return absl::OkStatus();
@@ -36,6 +41,19 @@ void HighWatermarkWaiters::Cancel(uint64_t id) {
   absl::MutexLock lock(&mutex_);
   all_.readers.Remove(id);
   stable_.readers.Remove(id);
+  for (auto& [offset, readers] : held_) readers.erase(id);
+}
+
+bool HighWatermarkWaiters::TryHold(Offset offset) {
+  absl::MutexLock lock(&mutex_);
+  return held_.try_emplace(offset).second;
+}
+
+void HighWatermarkWaiters::Release(Offset offset) {
+  absl::ReleasableMutexLock lock(&mutex_);
+  const auto held = held_.extract(offset);
+  lock.Release();
+  for (auto& [id, wake] : held.mapped()) wake(/*may_read_here=*/false);
 }
 
 void HighWatermarkWaiters::Advance(Offset high_watermark, Offset stable_end) {
@@ -74,6 +92,10 @@ void HighWatermarkWaiters::WakeAll() {
   std::vector<Reader> woken;
   {
     absl::MutexLock lock(&mutex_);
+    for (auto& [offset, readers] : held_) {
+      for (auto& [id, wake] : std::exchange(readers, {}))
+        woken.push_back({offset, std::move(wake)});
+    }
     for (Queue* const queue : {&all_, &stable_}) {
       queue->readers.WakeAll(
           [&woken](Reader reader) { woken.push_back(std::move(reader)); });

@@ -16,6 +16,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 
 #include "absl/base/thread_annotations.h"
@@ -42,6 +43,11 @@ class HighWatermarkWaiters {
   absl::Status Await(uint64_t id, Offset offset, Wake wake,
                      Isolation isolation = Isolation::kUncommitted);
   void Cancel(uint64_t id);
+  // Until Release, readers at `offset` wait although it is below the high
+  // watermark, because its records are being downloaded. TryHold returns false
+  // if it is held already. Both are thread-safe.
+  bool TryHold(Offset offset);
+  void Release(Offset offset);
 
   // Everything below `high_watermark` can be read.
   void Advance(Offset high_watermark, Offset stable_end);
@@ -71,6 +77,8 @@ class HighWatermarkWaiters {
   // Those that wait for the high watermark, and for the last stable offset.
   Queue all_ ABSL_GUARDED_BY(mutex_);
   Queue stable_ ABSL_GUARDED_BY(mutex_);
+  // The readers of each held offset, by their ids.
+  std::map<Offset, std::map<uint64_t, Wake>> held_ ABSL_GUARDED_BY(mutex_);
   bool awaited_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

@@ -67,7 +67,7 @@ void LeaderRepair::Continue() {
     return;
   }
   std::erase_if(attempt_.spans, [&](const log::DamagedSpan& span) {
-    return span.offsets.end <= positions->log_start;
+    return span.offsets.end <= positions->local_start;
   });
   PublishWanted();
   if (attempt_.spans.empty()) {

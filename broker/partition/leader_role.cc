@@ -563,18 +563,20 @@ void LeaderRole::EndHandover() {
   }
 }
 
-void LeaderRole::AwaitLogStart(Offset log_start, LogSyncer::Done done) {
+void LeaderRole::AwaitLogStart(Offset log_start, LogSyncer::Done done,
+                               bool always_records) {
   if (!state_.has_value()) {
     return done(MakeError(ErrorCode::kNotLeader,
                           "this broker no longer leads the partition",
                           "refresh metadata and try again"));
   }
-  if (replicas_ > 1 &&
+  // A trim of evicted records takes effect only through the metadata.
+  if ((replicas_ > 1 || always_records) &&
       state_->members().trimmed.value_or(log_start) < log_start) {
     RecordTrim(log_start);
   }
-  start_waiters_.push_back(
-      {log_start, Now() + PartitionAcks::kWaitMax, std::move(done)});
+  start_waiters_.push_back({log_start, Now() + PartitionAcks::kWaitMax,
+                            std::move(done), always_records});
   ReleaseStartWaiters();
   ArmTick();
 }
@@ -682,7 +684,8 @@ void LeaderRole::ReleaseStartWaiters() {
   const absl::Duration now = Now();
   std::vector<StartWaiter> waiting = std::exchange(start_waiters_, {});
   for (StartWaiter& waiter : waiting) {
-    if (waiter.log_start <= adopted) {
+    if (waiter.log_start <= adopted &&
+        (!waiter.recorded || waiter.log_start <= recorded)) {
       waiter.done(absl::OkStatus());
     } else if (now >= waiter.until) {
       waiter.done(MakeError(

@@ -136,7 +136,9 @@ class LeaderRole {
   // Calls `done` when all in-sync replicas have removed the records below
   // `log_start` and the metadata records that, or with REQUEST_TIMED_OUT after
   // PartitionAcks::kWaitMax.
-  void AwaitLogStart(Offset log_start, LogSyncer::Done done);
+  // Without `always_records`, the trim of a single replica is not recorded.
+  void AwaitLogStart(Offset log_start, LogSyncer::Done done,
+                     bool always_records = false);
   void OnLogStartAdvanced();
   // Only a trim lets a log start inside a batch. A new replica copies the whole
   // batch, so the trim must be in the metadata before that replica joins. It is
@@ -173,6 +175,7 @@ class LeaderRole {
     Offset log_start;
     absl::Duration until;
     LogSyncer::Done done;
+    bool recorded = false;
   };
   struct Confirmation {
     // The first probe that begins after the call.

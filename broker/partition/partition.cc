@@ -33,6 +33,13 @@ bool IsProvenBy(const Leadership& leadership) {
   return leadership.in_sync_here && leadership.leader.broker != kNoBroker;
 }
 
+bool MayBeEvicted(const Partition& partition, Offset from,
+                  const absl::Status& error) {
+  return CodeOf(error) == ErrorCode::kOffsetOutOfRange &&
+         partition.remote().HasRecords() &&
+         from < OffsetRangeOf(error).value_or(OffsetRange{}).begin;
+}
+
 // The log start that readers get. A leader with a full disk may be unable to
 // store a recorded trim, but must not serve the trimmed records (P13).
 Offset VisibleStart(const Leadership& leadership, Offset log_start,
@@ -126,6 +133,13 @@ std::shared_ptr<const Partition::Published> Partition::Snapshot() const {
 }
 
 void Partition::Replace(Published next) {
+  // Only a new leader can lack the remote end.
+  const RemoteRange& remote = next.leadership.remote;
+  next.incomplete = next.leadership.leading && next.log != nullptr &&
+                    !leader_.leading() &&
+                    (!remote.IsReachedBy(*next.log) ||
+                     next.log->facts().log_end < remote.restored_end ||
+                     (remote.HasRecords() && syncer_.lent()));
   now_ = std::make_shared<const Published>(std::move(next));
   std::shared_ptr<const Published> old = now_;
   absl::MutexLock lock(&mutex_);
@@ -151,7 +165,27 @@ absl::Status Partition::CheckServed(const Published& now,
   if (!leadership.leading && !replica) {
     return NotLedHere(leadership, key_.partition, topic_);
   }
+  if (now.incomplete) {
+    return MakeError(
+        ErrorCode::kLeaderNotAvailable,
+        absl::StrCat("the leader of partition ", key_.partition.value(), " of ",
+                     topic_, " completes its log from the object store"),
+        "try again; if this lasts, run barnabas cluster health");
+  }
   return replica::CheckLeaderEpoch(leadership.epoch, epoch);
+}
+
+Offset Partition::StartOf(const Published& now, Offset local_start,
+                          Offset high_watermark) const {
+  const RemoteRange& remote = now.leadership.remote;
+  // Retention may pass the remote end before a trim is recorded.
+  const bool passed =
+      local_start > remote.end && remote_expired_ >= remote.end.value();
+  return VisibleStart(now.leadership,
+                      remote.HasRecords() && !passed
+                          ? std::min(local_start, remote.start)
+                          : local_start,
+                      high_watermark);
 }
 
 absl::StatusOr<Partition::Positions> Partition::Serve(
@@ -160,8 +194,7 @@ absl::StatusOr<Partition::Positions> Partition::Serve(
   RETURN_IF_ERROR(CheckServed(*now, epoch, from));
   const int64_t visible = visible_.load(std::memory_order_acquire);
   const log::PartitionLog::Facts facts = now->log->facts();
-  const Offset start =
-      VisibleStart(now->leadership, facts.log_start, Offset(visible >> 1));
+  const Offset start = StartOf(*now, facts.log_start, Offset(visible >> 1));
   const log::PartitionLog::Stable stable =
       now->log->StableEnd(Offset(visible >> 1));
   return Positions{
@@ -176,6 +209,8 @@ absl::StatusOr<Partition::Positions> Partition::Serve(
       .stable_end =
           stable.held_by.has_value() ? std::max(stable.end, start) : stable.end,
       .held_by = stable.held_by,
+      .local_start = std::max(start, facts.log_start),
+      .remote = now->leadership.remote,
   };
 }
 
@@ -315,6 +350,8 @@ absl::StatusOr<Outcome> Partition::ReadCommitted(Offset from, ReadFrom source,
   // not above the log end. The log checks both limits.
   if (from >= end) {
     const log::PartitionLog::Facts facts = now->log->facts();
+    if (from < facts.log_start && now->leadership.remote.HasRecords())
+      return log::OutOfRange(from, facts);
     if (from > facts.log_end && source == ReadFrom::kAnyReplica) {
       return NotLedHere(now->leadership, key_.partition, topic_);
     }
@@ -325,7 +362,7 @@ absl::StatusOr<Outcome> Partition::ReadCommitted(Offset from, ReadFrom source,
               absl::StrCat("offset ", from.value(), " is above the log end ",
                            facts.log_end.value()),
               "seek to an offset in the range, or to start or end"),
-          {facts.log_start, facts.log_end});
+          {StartOf(*now, facts.log_start, end), facts.log_end});
     }
     return Outcome{log::ReadOutcome{.bytes = {}, .next_offset = from}};
   }
@@ -343,20 +380,28 @@ absl::StatusOr<log::ReadOutcome> Partition::Read(
     Offset from, int64_t bytes_max, log::ReadCursor* cursor,
     absl::FunctionRef<char*(size_t)> allocate, ReadFrom source,
     Isolation isolation) const {
-  return ReadCommitted<log::ReadOutcome>(
+  auto local = ReadCommitted<log::ReadOutcome>(
       from, source, isolation, [&](const log::PartitionLog& log, Offset end) {
         return log.Read(from, end, bytes_max, cursor, allocate);
       });
+  if (local.ok() || !MayBeEvicted(*this, from, local.status())) return local;
+  return ReadEvicted(from, bytes_max, cursor, allocate);
 }
 
 absl::StatusOr<log::RangeOutcome> Partition::ReadRange(
     Offset from, const log::RangeLimits& limits, log::ReadCursor* cursor,
     absl::FunctionRef<char*(size_t)> allocate, ReadFrom source,
     Isolation isolation) const {
-  return ReadCommitted<log::RangeOutcome>(
+  auto local = ReadCommitted<log::RangeOutcome>(
       from, source, isolation, [&](const log::PartitionLog& log, Offset end) {
         return log.ReadRange(from, end, limits, cursor, allocate);
       });
+  if (local.ok() || !MayBeEvicted(*this, from, local.status())) return local;
+  ASSIGN_OR_RETURN(
+      log::ReadOutcome evicted,
+      ReadEvicted(from, std::min(limits.bytes_max, limits.copied_bytes_max),
+                  cursor, allocate));
+  return log::RangeOutcome{std::move(evicted)};
 }
 
 absl::StatusOr<log::ReadOutcome> Partition::ReadToEnd(
@@ -492,11 +537,14 @@ void Partition::Lead(const Leadership& leadership) {
 }
 
 void Partition::ApplyLeadership() {
+  if (now_->incomplete && !syncer_.lent()) Replace(Published(*now_));
   const Leadership& leadership = now_->leadership;
   if (leadership.leading) {
     follower_.Stop();
     // A truncation that began as a follower ends first.
     if (syncer_.lent()) return;
+
+    if (now_->incomplete) return;
     Offset committed = high_watermark();
     if (!leader_.leading()) {
       // After a loss, the log may end below the trim, and must begin again.
@@ -577,6 +625,8 @@ void Partition::ExpireProducers() {
 }
 
 Offset Partition::ExpiredEnd(Offset wanted) const {
+  if (KeepsRemoteRecords())
+    wanted = std::min(wanted, now_->leadership.remote.end);
   std::optional<int64_t> now_ms;
   if (deps_.clock == nullptr || deps_.clock->MayDeleteByAge()) {
     now_ms = deps_.loop->clock().WallMs();

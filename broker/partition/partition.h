@@ -45,6 +45,7 @@
 #include "broker/partition/partition_settings.h"
 #include "broker/partition/produced_batch.h"
 #include "broker/partition/recent_batches.h"
+#include "broker/partition/remote_tier.h"
 #include "broker/partition/replica_network.h"
 #include "broker/partition/replication_metrics.h"
 #include "proto/types/error.h"
@@ -83,6 +84,7 @@ struct Leadership {
   bool unclean = false;
   // A move replaces replicas, and all former ones are in sync.
   bool moves_intact = false;
+  RemoteRange remote = {};
 };
 
 // Returns NOT_LEADER with the leader or, if there is none, LEADER_NOT_AVAILABLE
@@ -167,6 +169,9 @@ class Partition : public std::enable_shared_from_this<Partition>,
     // The last stable offset, and the producer whose transaction holds it back.
     Offset stable_end = high_watermark;
     std::optional<ProducerId> held_by = std::nullopt;
+    // The records from `log_start` up to here are only in the object store.
+    Offset local_start = log_start;
+    RemoteRange remote = {};
 
     // Where reading ends.
     Offset EndFor(Isolation isolation) const {
@@ -187,7 +192,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
                                   ReadFrom from = ReadFrom::kLeader) const;
   PartitionSettings settings() const;
   // Reads complete batches below the high watermark, or the last stable offset;
-  // see PartitionLog::Read. The result includes aborted batches.
+  // see PartitionLog::Read. The result includes aborted batches. It is empty
+  // while evicted records are being downloaded.
   absl::StatusOr<log::ReadOutcome> Read(
       Offset from, int64_t bytes_max, log::ReadCursor* cursor,
       absl::FunctionRef<char*(size_t)> allocate,
@@ -234,6 +240,19 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // Returns the open log, on leaders and followers, or the reason why it is not
   // open.
   absl::StatusOr<std::shared_ptr<const log::PartitionLog>> Log() const;
+  // These equal the methods of the log, but include evicted records once their
+  // manifest is loaded.
+  std::optional<std::pair<LeaderEpoch, Offset>> EndOfEpoch(
+      LeaderEpoch epoch) const;
+  std::optional<LeaderEpoch> EpochAt(Offset offset) const;
+  RemoteTier& tier() const override { return tier_; }
+  RemoteRange remote() const { return Snapshot()->leadership.remote; }
+  // Returns the offset below which retention keeps no record of the store. See
+  // remote::ExpiredEnd.
+  Offset RemoteExpiredEnd(const remote::ManifestEntries& first_page = {}) const;
+  // Whether this broker was elected, but serves nothing until CompleteLog has
+  // brought its log up to remote().
+  bool IsIncomplete() const { return Snapshot()->incomplete; }
   // For readers of Log() that find it unusable; see UnusableLog.
   void ReportUnusable(const absl::Status& why, bool damaged) const;
   // Damage keeps a follower from copying the records from `from` on.
@@ -279,6 +298,12 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // NOT_ENOUGH_REPLICAS; OVERLOADED; REQUEST_TIMED_OUT after
   // LeaderRole::kConfirmationMax.
   void ConfirmLeadership(LeaderEpoch epoch, LogSyncer::Done done) override;
+  // Runs `work` on a worker if IsIncomplete, and leads when the log is
+  // complete. A log that lacks the remote end first begins again there.
+  void CompleteLog(LogSyncer::Work work, LogSyncer::Done done);
+  // Whether retention keeps records of the store, and thus all later ones. Call
+  // it periodically.
+  bool KeepsRemoteRecords() const;
   // Runs `work` as the log's writer. Returns the errors of Serve.
   absl::Status RunOnLog(LogWork work);
   // The same on every replica, for work that each one does by itself.
@@ -312,6 +337,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
     // The replica has been in sync with this log.
     bool proven = false;
     bool gives_up_damage = false;
+    bool incomplete = false;
     Leadership leadership;
     PartitionSettings settings;
   };
@@ -328,7 +354,15 @@ class Partition : public std::enable_shared_from_this<Partition>,
                            std::optional<LeaderEpoch> epoch,
                            ReadFrom from = ReadFrom::kLeader) const;
 
-  // Calls `read(log, end)` if there are records for a client.
+  // The log start that readers get.
+  Offset StartOf(const Published& now, Offset local_start,
+                 Offset high_watermark) const;
+  // Reads below the start of the local log.
+  absl::StatusOr<log::ReadOutcome> ReadEvicted(
+      Offset from, int64_t bytes_max, log::ReadCursor* cursor,
+      absl::FunctionRef<char*(size_t)> allocate) const;
+  // Calls `read(log, end)` if there are records for a client. It returns
+  // OFFSET_OUT_OF_RANGE for evicted ones.
   template <typename Outcome, typename ReadLog>
   absl::StatusOr<Outcome> ReadCommitted(Offset from, ReadFrom source,
                                         Isolation isolation,
@@ -411,6 +445,9 @@ class Partition : public std::enable_shared_from_this<Partition>,
   mutable std::atomic<int64_t> damage_begin_{0};
   HighWatermarkWaiters readers_;
   RecentBatches recent_{deps_.cache};
+  mutable RemoteTier tier_{this};
+  // The last result of RemoteExpiredEnd.
+  mutable std::atomic<int64_t> remote_expired_{0};
 
   // Accessed on the loop only. `now_` is the same object as `published_`, which
   // only the loop replaces.

@@ -45,6 +45,9 @@ struct PartitionSettings {
   // That of image::TopicState.
   std::shared_ptr<const v1::MirrorTopic> mirror = nullptr;
 
+  // Its leaders upload chunks.
+  bool uploads = false;
+
   bool operator==(const PartitionSettings&) const = default;
 };
 

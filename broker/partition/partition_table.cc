@@ -60,6 +60,19 @@ internal::v1::LogReport LeaderReport(const Partition& partition,
   return report;
 }
 
+RemoteRange RemoteRangeOf(const image::ClusterImage& image,
+                          const TopicPartition& key, Offset trimmed) {
+  const image::RemotePartition& remote = image.RemoteOf(key);
+  RemoteRange range{std::max(Offset(remote.start()), trimmed),
+                    Offset(remote.end()), LeaderEpoch(remote.last_epoch()),
+                    remote.size_bytes()};
+  if (!range.HasRecords()) range = {};
+  if (!image.remote_store().source().empty() &&
+      remote.restored_end() > trimmed.value())
+    range.restored_end = Offset(remote.restored_end());
+  return range;
+}
+
 absl::Status TopicDeleted(const Partition& partition) {
   return MakeError(ErrorCode::kUnknownTopic,
                    absl::StrCat("topic ", partition.topic(), " was deleted"),
@@ -346,9 +359,10 @@ void PartitionTable::Update(const image::ClusterImage& image,
       if (known->topic != key.topic) {
         *known = {key.topic, SettingsFor(image, topic)};
       }
-      Adopt(key, topic.name,
-            LeadershipOf(image, *state, known->settings.min_insync_replicas),
-            known->settings, round);
+      Leadership leadership =
+          LeadershipOf(image, *state, known->settings.min_insync_replicas);
+      leadership.remote = RemoteRangeOf(image, key, state->log_start);
+      Adopt(key, topic.name, leadership, known->settings, round);
       break;
     }
     case PartitionDecision::kRemoveDeleted:

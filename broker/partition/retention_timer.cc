@@ -33,12 +33,14 @@ void RetentionTimer::Retain(Partition* partition,
   const bool leads = partition->Serve(std::nullopt).ok();
   if (!leads && !partition->follows()) return;
   partition->FollowLogStart();
+  // Until they have expired, broker/remote applies retention.
+  const bool keeps_remote = partition->KeepsRemoteRecords();
   env::Task remove;
   const absl::Status result = partition->RunOnReplica(
       [&](const PartitionSettings& settings, Offset high_watermark,
           log::PartitionLog* log) -> absl::Status {
         remove = log->cleaning().TakeDeleted();
-        if (!leads) {
+        if (!leads || keeps_remote) {
           // Followers delete what the leader has deleted. Only closed segments
           // can be deleted or compacted.
           return log->cleaning().RollActive(log::RollWhen::kIfAged).status();

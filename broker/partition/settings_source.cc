@@ -7,6 +7,7 @@
 #include "absl/strings/str_split.h"
 #include "barnabas/v1/config.pb.h"
 #include "metadata/config/effective.h"
+#include "metadata/config/tiering.h"
 #include "metadata/image/features.h"
 #include "storage/env/memory.h"
 #include "storage/record/compression.h"
@@ -106,6 +107,17 @@ PartitionSettings SettingsOf(const image::ClusterImage& image,
     }
   } else {
     settings.retention_ms = settings.retention_bytes = -1;
+  }
+  const config::Tiering tiering = config::IsTiered(image, topic)
+                                      ? config::TieringOf(image, topic)
+                                      : config::Tiering();
+  settings.uploads = tiering.Uploads();
+  if (tiering.HasLocalRetention()) {
+    // Evicted files must not fill the disk. With 0, the loop would remove them.
+    settings.log.file_delete_delay_ms = 1;
+    if (tiering.local_ms >= 0)
+      settings.log.segment_open_ms_max =
+          std::min(settings.log.segment_open_ms_max, tiering.local_ms);
   }
   settings.flush_interval_ms = of_broker.log_flush_interval_ms();
   settings.flush_interval_bytes = of_broker.log_flush_interval_bytes();

@@ -179,6 +179,21 @@ void LeaderFeed::Add(const internal::v1::ReplicaStart& start,
   *answer->mutable_ended() = ToProto(compared);
 }
 
+namespace {
+
+// Unlike Partition::EndOfEpoch, it never returns an estimate.
+std::optional<std::pair<LeaderEpoch, Offset>> EndOfEpochFor(
+    const log::PartitionLog& log, const RemoteRange& remote,
+    LeaderEpoch epoch) {
+  const auto local = log.EndOfEpoch(epoch);
+  if (local.has_value() || !remote.HasRecords() || epoch < remote.last_epoch ||
+      log.facts().log_start != remote.end)
+    return local;
+  return std::pair(remote.last_epoch, remote.end);
+}
+
+}  // namespace
+
 absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
                                  ReplicaAnswer* answer) {
   const std::optional<Uuid> topic = Uuid::Parse(start.topic_id());
@@ -202,19 +217,32 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
       .tombstone_floor = Offset(start.tombstone_floor())};
   const Offset tombstone_floor = log->facts().tombstone_floor;
   ASSIGN_OR_RETURN(const Offset begin,
-                   BatchAt(*partition, epoch, now->log_start));
-  replica::LogComparison comparison =
-      replica::CompareLogs(follower,
-                           {.begin = begin,
-                            .log_end = now->log_end,
-                            .tombstone_floor = tombstone_floor},
-                           log->EndOfEpoch(follower.last_epoch));
+                   BatchAt(*partition, epoch, now->local_start));
+  replica::LogComparison comparison = replica::CompareLogs(
+      follower,
+      {.begin = begin,
+       .log_end = now->log_end,
+       .tombstone_floor = tombstone_floor},
+      EndOfEpochFor(*log, now->remote, follower.last_epoch));
+  // The follower needs evicted records, or is new and may leave them out.
+  const bool evicted =
+      now->log_start < now->local_start &&
+      comparison.result == replica::LogComparison::Result::kRestart;
+  const bool is_new = follower.last_epoch == kNoLeaderEpoch &&
+                      follower.log_end <= now->log_start &&
+                      partition->tier().evicts();
+  if (now->remote.HasRecords() && begin <= now->remote.end &&
+      (evicted || is_new)) {
+    answer->mutable_restart()->set_remote_end(
+        std::max(begin, now->log_start.Next()).value());
+    return absl::OkStatus();
+  }
   // An empty log may begin at a trim inside a batch, and cannot append that.
   if (comparison.result == replica::LogComparison::Result::kAgreed &&
       follower.last_epoch == kNoLeaderEpoch && follower.log_end > begin) {
-    ASSIGN_OR_RETURN(
-        const Offset base,
-        BatchAt(*partition, epoch, std::max(follower.log_end, now->log_start)));
+    ASSIGN_OR_RETURN(const Offset base,
+                     BatchAt(*partition, epoch,
+                             std::max(follower.log_end, now->local_start)));
     if (base < follower.log_end)
       comparison.result = replica::LogComparison::Result::kRestart;
   }

@@ -5,6 +5,7 @@
 #ifndef BARNABAS_BROKER_REQUESTS_BROKER_CONTEXT_H_
 #define BARNABAS_BROKER_REQUESTS_BROKER_CONTEXT_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -32,6 +33,7 @@ inline constexpr char kPeerListener[] = "peer";
 class Authenticator;
 class QueueDispatcher;
 class QueueRouter;
+class RemoteAdmin;
 class TransactionCalls;
 
 struct BrokerContext {
@@ -53,6 +55,9 @@ struct BrokerContext {
   TransactionCalls* transactions = nullptr;
   QueueRouter* queues = nullptr;
   QueueDispatcher* dispatcher = nullptr;
+  // Starts the work with the object store, unless it runs. Returns null while
+  // the broker stops.
+  std::function<RemoteAdmin*()> remote = nullptr;
   // The listener on which the services answer.
   std::string listener = kClientListener;
   std::shared_ptr<QuotaBuckets> quotas = std::make_shared<QuotaBuckets>();

@@ -35,6 +35,8 @@ absl::Status DescribeMirrorEnd(const Partition& partition, bool with_epoch,
                                     bytes.resize(size);
                                     return bytes.data();
                                   }));
+  if (last.bytes.empty() && end->end() <= now.local_start.value())
+    return Downloading();
   if (const auto header = record::BatchHeader::Parse(last.bytes))
     end->set_source_epoch(header->base_sequence);
   return absl::OkStatus();

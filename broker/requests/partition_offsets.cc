@@ -33,6 +33,11 @@ absl::Status DescribeOffsets(const Partition& partition,
   offsets->set_durable_end(now.durable_end.value());
   offsets->set_leader_epoch(now.epoch.value());
   offsets->set_size_bytes(now.size_bytes);
+  if (now.remote.HasRecords()) {
+    offsets->set_local_start(now.local_start.value());
+    offsets->set_remote_end(now.remote.end.value());
+    offsets->set_remote_bytes(now.remote.size_bytes);
+  }
   offsets->set_last_stable_offset(now.stable_end.value());
   if (now.held_by.has_value())
     offsets->set_blocking_producer_id(now.held_by->value());
@@ -42,13 +47,14 @@ absl::Status DescribeOffsets(const Partition& partition,
 absl::Status AddEpochStarts(const Partition& partition,
                             v1::PartitionOffsets* offsets) {
   constexpr int kEpochsMax = 64;
-  ASSIGN_OR_RETURN(const auto log, partition.Log());
+  RETURN_IF_ERROR(partition.Log().status());
   Offset end(offsets->log_end());
   for (int i = 0; i < kEpochsMax; ++i) {
-    const std::optional<LeaderEpoch> epoch = log->EpochAt(end.Plus(-1));
+    const std::optional<LeaderEpoch> epoch = partition.EpochAt(end.Plus(-1));
     if (!epoch.has_value()) break;
-    const auto before = log->EndOfEpoch(epoch->Plus(-1));
-    end = before.has_value() ? before->second : Offset(offsets->log_start());
+    const auto before = partition.EndOfEpoch(epoch->Plus(-1));
+    end = std::max(before.has_value() ? before->second : Offset(0),
+                   Offset(offsets->log_start()));
     (*offsets->mutable_epoch_starts())[epoch->value()] = end.value();
   }
   return absl::OkStatus();

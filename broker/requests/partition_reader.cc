@@ -58,6 +58,14 @@ absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>> FindTime(
   const absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>> match =
       timestamp_ms.has_value() ? log->FindTime(*timestamp_ms)
                                : log->FindTime(log::LargestTime());
+  // After the search, because records may have been evicted before it.
+  const auto now = partition.Serve(std::nullopt, ReadFrom::kAnyReplica);
+  if (match.ok() && partition.remote().HasRecords()) {
+    RETURN_IF_ERROR(now.status());
+    if (now->log_start < now->local_start)
+      return partition.tier().FindTime({now->log_start, now->local_start},
+                                       timestamp_ms, *match);
+  }
   const std::optional<OffsetRange> range = OffsetRangeOf(match.status());
   if (!range.has_value()) return match;
   return ConfirmDamage(partition, match.status(), range->begin);

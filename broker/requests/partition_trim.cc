@@ -38,6 +38,10 @@ absl::Status BeyondHighWatermark(const Partition& partition, Offset target,
       {now.log_start, now.high_watermark});
 }
 
+bool IsTrimmedByMetadata(const Partition& partition) {
+  return partition.settings().uploads || partition.remote().HasRecords();
+}
+
 absl::Status AdvanceLogStart(Partition& partition,
                              const v1::TrimTopicRequest& request, Offset target,
                              v1::TrimmedPartition* entry) {
@@ -51,7 +55,8 @@ absl::Status AdvanceLogStart(Partition& partition,
   entry->set_high_watermark(before.high_watermark.value());
   entry->set_size_bytes_before(before.size_bytes);
   if (request.validate_only()) return absl::OkStatus();
-  if (target > before.log_start) {
+  // The metadata comes first, so that the log stays next to the remote end.
+  if (target > before.log_start && !IsTrimmedByMetadata(partition)) {
     RETURN_IF_ERROR(partition.RunOnLog(
         [target](const PartitionSettings&, Offset, log::PartitionLog* log) {
           return log->AdvanceStart(target);
@@ -64,7 +69,7 @@ absl::Status AdvanceLogStart(Partition& partition,
   }
   ASSIGN_OR_RETURN(const Partition::Positions after,
                    partition.Serve(std::nullopt));
-  entry->set_log_start(after.log_start.value());
+  entry->set_log_start(std::max(target, after.log_start).value());
   entry->set_size_bytes(after.size_bytes);
   return absl::OkStatus();
 }
@@ -107,7 +112,8 @@ void TrimPartition(const std::shared_ptr<Partition>& partition,
             AdvanceLogStart(*partition, request, target, entry);
         if (!trimmed.ok() || request.validate_only()) return done(trimmed);
         // Otherwise the records would come back with another leader.
-        partition->leader()->AwaitLogStart(target, done);
+        partition->leader()->AwaitLogStart(target, done,
+                                           IsTrimmedByMetadata(*partition));
       });
 }
 

@@ -27,7 +27,7 @@ absl::Status CheckNotTruncated(const Partition& partition,
                                LeaderEpoch last_epoch, Offset from) {
   ASSIGN_OR_RETURN(const std::shared_ptr<const log::PartitionLog> log,
                    partition.Log());
-  auto known = log->EndOfEpoch(last_epoch);
+  auto known = partition.EndOfEpoch(last_epoch);
   if (!known.has_value() && from > log->facts().log_start) {
     // All epochs in the log are newer. The records that were read are deleted,
     // or the partition has begun again and has others at their offsets.
@@ -103,10 +103,8 @@ v1::SessionAdded FetchSession::Describe() const {
   added.set_high_watermark(now->high_watermark.value());
   added.set_last_stable_offset(now->stable_end.value());
   added.set_leader_epoch(now->epoch.value());
-  if (const auto log = partition.Log(); log.ok()) {
-    if (const auto epoch = (*log)->EpochAt(reader.next().Plus(-1)))
-      added.set_last_epoch(epoch->value());
-  }
+  if (const auto epoch = partition.EpochAt(reader.next().Plus(-1)))
+    added.set_last_epoch(epoch->value());
   return added;
 }
 

@@ -61,17 +61,39 @@ void FetchStream::OnLoop(absl::AnyInvocable<void(FetchStream*)> work) {
 void FetchStream::OnMessage(const grpc::ByteBuffer& message) {
   auto request = std::make_unique<v1::FetchStreamRequest>();
   const absl::Status read = rpc::ReadMessage(message, request.get());
-  OnLoop([read, request = std::move(request)](FetchStream* self) {
-    if (self->over_) return;
-    self->silences_ = 0;
-    const absl::Status taken = read.ok() ? self->Take(*request) : read;
-    if (!taken.ok()) {
-      self->Fail(taken);
-      return;
-    }
-    self->Pump();
-    self->ReadOn();
+  OnLoop([read, request = std::move(request)](FetchStream* self) mutable {
+    RepeatWhileDownloading(
+        self->loop_, [self, alive = self->shared_from_this(), read,
+                      request = std::move(request)](bool may_wait) {
+          if (self->over_) return true;
+          self->silences_ = 0;
+          if (read.ok() && may_wait && self->AwaitsDownload(*request))
+            return false;
+          const absl::Status taken = read.ok() ? self->Take(*request) : read;
+          if (!taken.ok()) {
+            self->Fail(taken);
+            return true;
+          }
+          self->Pump();
+          self->ReadOn();
+          return true;
+        });
   });
+}
+
+bool FetchStream::AwaitsDownload(const v1::FetchStreamRequest& message) const {
+  if (message.change().seek().has_timestamp_ms()) {
+    const auto found = sessions_.find(message.change().session());
+    return found != sessions_.end() &&
+           found->second->reader.partition()->remote().HasRecords() &&
+           IsDownloading(FindTime(*found->second->reader.partition(),
+                                  message.change().seek().timestamp_ms())
+                             .status());
+  }
+  const v1::AddSession& add = message.add();
+  return (add.begin().has_timestamp_ms() || add.until().has_timestamp_ms()) &&
+         context_->table->image().remote_store().version() > 0 &&
+         IsDownloading(FetchSession::Open(*context_, caller_, add).status());
 }
 
 void FetchStream::OnRefused(const absl::Status& why) {

@@ -60,6 +60,9 @@ class FetchStream final : public RawStream {
 
   // Everything below runs on the loop.
   absl::Status Take(const v1::FetchStreamRequest& message);
+  // Whether the message names a time that is being looked up in the object
+  // store.
+  bool AwaitsDownload(const v1::FetchStreamRequest& message) const;
   absl::Status TakeOpen(const v1::FetchOpen& open);
   absl::Status TakeAdd(const v1::AddSession& add);
   absl::Status TakeChange(const v1::ChangeSession& change);

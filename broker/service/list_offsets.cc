@@ -37,15 +37,21 @@ template <auto LookUp, typename Request, typename Response>
 void LookUpOnReadingLoop(const ServiceContext* context,
                          const access::Caller& caller, Request request,
                          const ResultCallback<Response>& done) {
+  const auto attempt = [context, caller, request = std::move(request),
+                        done](bool may_wait) {
+    Response response;
+    const absl::Status status = LookUp(*context, caller, request, &response);
+    for (const auto& each : response.partitions()) {
+      if (may_wait && each.has_error() &&
+          IsDownloading(FromProto(each.error())))
+        return false;
+    }
+    status.ok() ? done(std::move(response)) : done(status);
+    return true;
+  };
+  env::EventLoop* const loop = context->reading->At(context->streams->NewId());
   const bool taken =
-      context->reading->At(context->streams->NewId())
-          ->Post([context, caller, request = std::move(request), done] {
-            Response response;
-            const absl::Status status =
-                LookUp(*context, caller, request, &response);
-            if (!status.ok()) return done(status);
-            done(std::move(response));
-          });
+      loop->Post([loop, attempt] { RepeatWhileDownloading(loop, attempt); });
   if (taken) return;
   done(MakeError(ErrorCode::kOverloaded, "the broker is overloaded",
                  "try again later"));

@@ -16,6 +16,8 @@
 namespace barnabas::broker {
 namespace {
 
+constexpr absl::Duration kDownloadPatience = absl::Seconds(2);
+
 // A partition of the request. `reader` is empty if it failed.
 struct Place {
   int32_t partition = 0;
@@ -57,9 +59,22 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
     topic_ = (*topic)->name;
     for (const v1::PollPartition& asked : request_.partitions())
       OpenPlace(image, **topic, asked);
-    const absl::Duration wait = WaitOf(request_);
-    if (ReadAll() || wait == absl::ZeroDuration())
-      return Answer(absl::OkStatus());
+    const bool searches = std::any_of(
+        places_.begin(), places_.end(),
+        [](const Place& each) { return IsDownloading(each.error); });
+    if (searches && ++polls_ < kDownloadPollsMax) {
+      places_.clear();
+      timer_ = loop_->After(kDownloadPoll, [self = shared_from_this(), waited] {
+        self->Start(waited);
+      });
+      return;
+    }
+    if (ReadAll()) return Answer(absl::OkStatus());
+    // Callers take an empty response for the end of the partitions.
+    const absl::Duration wait =
+        AwaitsDownload() ? std::max(WaitOf(request_), kDownloadPatience)
+                         : WaitOf(request_);
+    if (wait == absl::ZeroDuration()) return Answer(absl::OkStatus());
     std::vector<ReadWait::Place> places;
     places.reserve(places_.size());
     for (const Place& place : places_)
@@ -83,6 +98,14 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
   }
 
  private:
+  bool AwaitsDownload() const {
+    return !request_.positions_only() &&
+           std::any_of(places_.begin(), places_.end(), [](const Place& each) {
+             return each.reader->next() <
+                    each.reader->partition()->remote().end;
+           });
+  }
+
   void Again() {
     if (done_ == nullptr) return;
     response_.clear_partitions();
@@ -191,6 +214,7 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
   std::vector<Place> places_;
   std::shared_ptr<ReadWait> wait_;
   env::TimerId timer_ = 0;
+  int polls_ = 0;
   int64_t bytes_left_ = 0;
   int64_t records_left_ = 0;
   int64_t read_bytes_ = 0;

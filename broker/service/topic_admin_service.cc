@@ -71,6 +71,11 @@ absl::StatusOr<v1::DescribeTopicResponse> TopicAdminService::Describe(
     detail.set_high_watermark(positions->high_watermark.value());
     detail.set_log_end(positions->log_end.value());
     detail.set_size_bytes(positions->size_bytes);
+    if (positions->remote.HasRecords()) {
+      detail.set_local_start(positions->local_start.value());
+      detail.set_remote_end(positions->remote.end.value());
+      detail.set_remote_bytes(positions->remote.size_bytes);
+    }
     detail.set_last_stable_offset(positions->stable_end.value());
     if (positions->held_by.has_value())
       detail.set_blocking_producer_id(positions->held_by->value());

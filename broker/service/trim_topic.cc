@@ -1,5 +1,8 @@
 #include "broker/service/trim_topic.h"
 
+#include <functional>
+
+#include "broker/requests/partition_reader.h"
 #include "broker/requests/partition_trim.h"
 #include "broker/service/leader_call.h"
 #include "proto/types/error.h"
@@ -20,9 +23,16 @@ absl::Status CheckPlace(const v1::Position& to) {
                    "set `to` to an offset, a time or the end");
 }
 
-void TrimPart(const TrimCall::Part& part) {
-  TrimPartition(part.partition, part.request(), part.entry,
-                [part](const absl::Status& status) { part.Set(status); });
+void TrimPart(env::EventLoop* loop, const TrimCall::Part& part) {
+  RepeatWhileDownloading(loop, [part](bool may_wait) {
+    const v1::Position& to = part.request().to();
+    if (may_wait && to.has_timestamp_ms() &&
+        IsDownloading(FindTime(*part.partition, to.timestamp_ms()).status()))
+      return false;
+    TrimPartition(part.partition, part.request(), part.entry,
+                  [part](const absl::Status& status) { part.Set(status); });
+    return true;
+  });
 }
 
 }  // namespace
@@ -33,7 +43,8 @@ grpc::ServerUnaryReactor* TrimTopic(const ServiceContext* context,
                                     v1::TrimTopicResponse* response) {
   const absl::Status checked = CheckPlace(request->to());
   if (checked.ok()) {
-    return TrimCall::Begin(context, call, request, response, TrimPart);
+    return TrimCall::Begin(context, call, request, response,
+                           std::bind_front(TrimPart, context->reading->At(0)));
   }
   grpc::ServerUnaryReactor* reactor = call->DefaultReactor();
   reactor->Finish(rpc::ToGrpc(checked));

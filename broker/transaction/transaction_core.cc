@@ -56,8 +56,18 @@ bool TransactionCore::HasSafeguards() const {
          image::kSafeguardsLevel;
 }
 
+void TransactionCore::FenceIfRestored(Producer& producer) {
+  const int64_t restored_at = metadata_.image.remote_store().restored_at();
+  if (producer.value.restored_at() >= restored_at) return;
+  producer.value.set_restored_at(restored_at);
+  if (!producer.exists) return;
+  Decide(producer, /*commit=*/false, Successor::kOtherProducer,
+         "the cluster was restored");
+  // The lost transactions have used the next epochs.
+  *producer.value.mutable_producer() = NewProducer();
+}
+
 void TransactionCore::Load() {
-  loaded_ = true;
   if (const auto bytes = table_.Read(SerialKey())) {
     const auto serial =
         table_.Checked(Parse<internal::v1::ProducerSerialValue>(*bytes));
@@ -93,7 +103,9 @@ void TransactionCore::Load() {
               [](const Transaction& a, const Transaction& b) {
                 return IsLater(b.number(), a.number());
               });
+    FenceIfRestored(producer);
   }
+  loaded_ = true;
 }
 
 TransactionCore::Producer& TransactionCore::Use(const std::string& id) {
@@ -107,6 +119,7 @@ TransactionCore::Producer& TransactionCore::Use(const std::string& id) {
                          .value_or(TransactionalIdValue());
     producer.exists = true;
   }
+  if (loaded_) FenceIfRestored(producer);
   return producer;
 }
 
@@ -172,8 +185,9 @@ absl::StatusOr<std::optional<std::vector<table::Batch>>> TransactionCore::Plan(
     const Metadata& metadata, const table::Instant& now) {
   metadata_ = metadata;
   now_ = now;
-  if (!loaded_) Load();
-  const int64_t serial = last_serial_;
+  const bool loads = !loaded_;
+  if (loads) Load();
+  const int64_t serial = loads ? earlier_serial_ : last_serial_;
   const bool tick = now.monotonic - last_tick_ >= kTimeoutCheck;
   const bool idle = queue_.empty();
   if (tick) ExpireIds();

@@ -176,6 +176,9 @@ class TransactionCore {
   // Returns the id that the call names, or null.
   Producer* Find(const Call& call);
   absl::StatusOr<Reply> Handle(const Call& call);
+  // Fences a producer from before a restore of the cluster. It could commit a
+  // transaction whose later records are lost.
+  void FenceIfRestored(Producer& producer);
   void AbortOverdue();
   void ExpireIds();
   void AddRecords();

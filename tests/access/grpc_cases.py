@@ -235,6 +235,10 @@ _TRANSACTIONS = [
 _CLUSTER = [
     Case('CheckHealth', 'describe cluster'),
     Case('DescribeBalance', 'describe cluster'),
+    Case('DescribeRemote', 'describe cluster'),
+    Case('ListPoints', 'describe cluster'),
+    Case('VerifyRemote', 'alter cluster', gives='INVALID_REQUEST'),
+    Case('CheckRemote', 'alter cluster'),
     Case('CheckRestart', 'describe cluster', lambda s: {'broker_id': HOME}),
     Case('ListReassignments', 'describe cluster',
          lambda s: {'topics': [s.ref]}),

@@ -44,10 +44,13 @@ absl::Status FindListedOffset(const KafkaCall& call,
       partition->Serve(LeaderEpochOfRequest(asked.current_leader_epoch)));
   if (asked.timestamp == kEarliestOffset ||
       asked.timestamp == kEarliestLocalOffset) {
-    ASSIGN_OR_RETURN(const auto log, partition->Log());
-    result->offset = now.log_start.value();
+    const Offset start =
+        asked.timestamp == kEarliestOffset ? now.log_start : now.local_start;
+    result->offset = start.value();
     result->leader_epoch =
-        log->EpochAt(now.log_start).value_or(now.epoch).value();
+        partition->EpochAt(start)
+            .value_or(start < now.local_start ? kNoLeaderEpoch : now.epoch)
+            .value();
     return absl::OkStatus();
   }
   if (SearchesLog(asked)) {
@@ -64,7 +67,13 @@ absl::Status FindListedOffset(const KafkaCall& call,
       return absl::OkStatus();
     }
   } else if (asked.timestamp != kLatestOffset) {
-    // There is no remote storage.
+    if (!now.remote.HasRecords()) return absl::OkStatus();
+    const bool last = asked.timestamp == kLatestRemoteOffset;
+    result->offset = now.remote.end.value() - (last ? 1 : 0);
+    result->leader_epoch =
+        (last ? now.remote.last_epoch
+              : partition->EpochAt(now.remote.end).value_or(now.epoch))
+            .value();
     return absl::OkStatus();
   }
   if (!now.end_known) {
@@ -83,8 +92,11 @@ std::string_view NameKeyOf(std::string_view name) {
   return name.substr(0, kTopicNameLengthMax + 1);
 }
 
-void ReplyWithOffsets(KafkaCall& call,
-                      const kafka::ListOffsetsRequest& request) {
+// Returns false if it `may_wait` for a download, and must be called again.
+bool TryReplyWithOffsets(KafkaCall& call,
+                         const kafka::ListOffsetsRequest& request,
+                         bool may_wait) {
+  bool waits = false;
   std::map<std::pair<std::string_view, int32_t>, int32_t> mentions;
   for (const auto& topic : request.topics) {
     for (const auto& asked : topic.partitions)
@@ -112,12 +124,17 @@ void ReplyWithOffsets(KafkaCall& call,
                                                   : Isolation::kUncommitted,
                                               &result)
                            : partition.status();
-        if (!status.ok()) result.error_code = call.ErrorOf(status);
+        if (may_wait && IsDownloading(status)) {
+          waits = true;
+        } else if (!status.ok()) {
+          result.error_code = call.ErrorOf(status);
+        }
       }
       response.topics.back().partitions.push_back(result);
     }
   }
-  call.Reply(response);
+  if (!waits) call.Reply(response);
+  return !waits;
 }
 
 }  // namespace
@@ -129,11 +146,17 @@ void ServeListOffsets(const KafkaCallPtr& call,
         return std::any_of(topic.partitions.begin(), topic.partitions.end(),
                            SearchesLog);
       });
-  if (!searches) return ReplyWithOffsets(*call, request);
+  if (!searches && TryReplyWithOffsets(*call, request, /*may_wait=*/false))
+    return;
   // A connection has only one such request at a time, which limits the tasks.
-  call->reading_loop().PostAlways([call, request = std::move(request)] {
-    ReplyWithOffsets(*call, request);
-  });
+  call->reading_loop().PostAlways(
+      [call, request = std::move(request)]() mutable {
+        RepeatWhileDownloading(
+            &call->reading_loop(),
+            [call, request = std::move(request)](bool may_wait) {
+              return TryReplyWithOffsets(*call, request, may_wait);
+            });
+      });
 }
 
 }  // namespace barnabas::broker

@@ -21,11 +21,11 @@ absl::Status FindEndOfEpoch(
   // Only these have no answer, because Java's consumer then resets its
   // position.
   if (epoch < LeaderEpoch(0) || epoch > now.epoch) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const auto log, partition.Log());
+
   const std::pair<LeaderEpoch, Offset> end =
-      epoch == now.epoch
-          ? std::pair(epoch, now.log_end)
-          : log->EndOfEpoch(epoch).value_or(std::pair(epoch, now.log_start));
+      epoch == now.epoch ? std::pair(epoch, now.log_end)
+                         : partition.EndOfEpoch(epoch).value_or(
+                               std::pair(epoch, now.log_start));
   result->leader_epoch = end.first.value();
   result->end_offset = end.second.value();
   return absl::OkStatus();

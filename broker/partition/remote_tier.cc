@@ -1,0 +1,237 @@
+#include "broker/partition/remote_tier.h"
+
+#include <algorithm>
+
+#include "broker/partition/partition.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+#include "storage/remote/remote_reader.h"
+
+namespace barnabas::broker {
+namespace {
+
+// The largest timestamp of the entries that overlap `range`.
+int64_t NewestIn(const remote::Manifest& manifest, OffsetRange range) {
+  int64_t newest_ms = remote::kAnyTime;
+  for (const auto* list : {&manifest.pages, &manifest.chunks}) {
+    for (const remote::ManifestEntry& each : *list) {
+      if (each.end > range.begin)
+        newest_ms = std::max(newest_ms, each.newest_ms);
+      if (each.end >= range.end) return newest_ms;
+    }
+  }
+  return newest_ms;
+}
+
+}  // namespace
+
+bool RemoteRange::IsReachedBy(const log::PartitionLog& log) const {
+  if (!HasRecords()) return true;
+  const log::PartitionLog::Facts facts = log.facts();
+  return facts.log_start >= end ||
+         (facts.log_end >= end && log.EpochAt(end.Plus(-1)) == last_epoch);
+}
+
+Offset EndOfUploaded(const log::PartitionLog& log,
+                     const remote::Manifest& manifest) {
+  const log::PartitionLog::Facts facts = log.facts();
+  Offset end = manifest.start;
+  for (const log::EpochHistory::Entry& each : manifest.epochs.entries()) {
+    const auto own = log.EndOfEpoch(each.epoch);
+    if (own.has_value() && own->first == each.epoch)
+      end = std::min(own->second,
+                     manifest.epochs.EndOf(each.epoch, manifest.end)->second);
+  }
+  return std::clamp(end, facts.log_start, facts.log_end);
+}
+
+absl::Status Downloading() {
+  return WithRetryAfter(
+      MakeError(ErrorCode::kRemoteUnavailable,
+                "the records are being downloaded from the object store",
+                "try again; if this lasts, run barnabas remote check"),
+      absl::ToInt64Milliseconds(kDownloadPoll));
+}
+
+bool IsDownloading(const absl::Status& status) {
+  return CodeOf(status) == ErrorCode::kRemoteUnavailable &&
+         RetryAfterOf(status) == absl::ToInt64Milliseconds(kDownloadPoll);
+}
+
+void RepeatWhileDownloading(env::EventLoop* loop,
+                            absl::AnyInvocable<bool(bool may_wait)> attempt,
+                            int polls_left) {
+  if (attempt(polls_left > 0)) return;
+  loop->After(kDownloadPoll, [loop, polls_left,
+                              attempt = std::move(attempt)]() mutable {
+    RepeatWhileDownloading(loop, std::move(attempt), polls_left - 1);
+  });
+}
+
+struct RemoteTier::Slice {
+  absl::StatusOr<remote::RemoteReader::Batches> batches;
+  std::atomic<bool> ready = false;
+};
+
+absl::Duration RemoteTier::Now() const {
+  return partition_->loop()->clock().Monotonic();
+}
+
+void RemoteTier::Set(Loaded loaded) {
+  absl::ReleasableMutexLock lock(&mutex_);
+  loaded_ = std::move(loaded);
+  const std::vector<Offset> unlisted = std::exchange(unlisted_, {});
+  lock.Release();
+  for (const Offset each : unlisted) partition_->readers()->Release(each);
+}
+
+std::shared_ptr<const remote::Manifest> RemoteTier::manifest() const {
+  const absl::MutexLock lock(&mutex_);
+  return loaded_.manifest;
+}
+
+absl::StatusOr<std::shared_ptr<RemoteTier::Slice>> RemoteTier::ReadBlock(
+    Offset from, int64_t bytes_max, int blocks_ahead) {
+  absl::ReleasableMutexLock lock(&mutex_);
+  if (const auto failed = failures_.find(from); failed != failures_.end()) {
+    if (Now() < failed->second.until) return failed->second.error;
+    failures_.erase(failed);
+  }
+  const Loaded loaded = loaded_;
+  if (loaded.manifest == nullptr || from >= loaded.manifest->end) {
+    RETURN_IF_ERROR(loaded.error);
+    if (unlisted_.size() == kRememberedMax) return Downloading();
+    if (partition_->readers()->TryHold(from)) unlisted_.push_back(from);
+    return nullptr;
+  }
+  lock.Release();
+  // The caller's next attempt sees the new log start.
+  if (from < loaded.manifest->start) return Downloading();
+  if (!partition_->readers()->TryHold(from)) return nullptr;
+  const auto slice = std::make_shared<Slice>();
+  loaded.reader->Read(
+      loaded.manifest, {from, bytes_max, blocks_ahead},
+      [this, from, owner = partition_->weak_from_this(),
+       weak = std::weak_ptr(slice)](
+          const absl::StatusOr<remote::RemoteReader::Batches>& batches) {
+        if (const auto awaited = weak.lock()) {
+          awaited->batches = batches;
+          awaited->ready = true;
+        }
+        if (const auto alive = owner.lock())
+          OnDownloaded(from, batches.status());
+      });
+  if (!slice->ready) return nullptr;
+  RETURN_IF_ERROR(slice->batches.status());
+  return slice;
+}
+
+void RemoteTier::OnDownloaded(Offset from, const absl::Status& result) {
+  if (!result.ok()) {
+    const absl::MutexLock lock(&mutex_);
+    if (failures_.size() == kRememberedMax) failures_.clear();
+    failures_[from] = {result, Now() + kErrorLife};
+  }
+  partition_->readers()->Release(from);
+}
+
+absl::StatusOr<log::ReadOutcome> RemoteTier::Read(
+    Offset from, int64_t bytes_max, log::ReadCursor* cursor,
+    absl::FunctionRef<char*(size_t)> allocate) {
+  // A cursor without a segment counts the blocks to read ahead.
+  const bool continues = cursor != nullptr && cursor->next == from &&
+                         cursor->segment_base == kNoOffset;
+  const auto ahead = static_cast<int>(
+      std::clamp<int64_t>(continues ? 2 * cursor->position : 0, 1,
+                          remote::RemoteReader::kBlocksAheadMax));
+  const auto listed = manifest();
+  log::ReadOutcome outcome{.bytes = {}, .next_offset = from};
+  std::vector<std::shared_ptr<Slice>> slices;
+  int64_t size = 0;
+  do {
+    const auto slice = ReadBlock(outcome.next_offset, bytes_max - size,
+                                 slices.empty() ? ahead : 0);
+    if (slices.empty()) RETURN_IF_ERROR(slice.status());
+    if (!slice.ok() || *slice == nullptr) break;
+    const remote::BlockSlice& read = *(*slice)->batches;
+    if (size > 0 && size + std::ssize(read.bytes) > bytes_max) break;
+    size += std::ssize(read.bytes);
+    outcome.next_offset = read.next_offset;
+    outcome.aborted.insert(outcome.aborted.end(), read.aborted.begin(),
+                           read.aborted.end());
+    slices.push_back(*slice);
+  } while (size < bytes_max && slices.size() < kBlocksPerReadMax &&
+           listed != nullptr && outcome.next_offset < listed->end);
+  if (size == 0) return outcome;
+  // Of the entries for one transaction, that of the first block remains.
+  log::AbortedList& aborted = outcome.aborted;
+  std::stable_sort(
+      aborted.begin(), aborted.end(),
+      [](const auto& a, const auto& b) { return a.marker < b.marker; });
+  aborted.erase(std::unique(aborted.begin(), aborted.end(),
+                            [](const auto& a, const auto& b) {
+                              return a.marker == b.marker;
+                            }),
+                aborted.end());
+  char* next = allocate(size);
+  outcome.bytes = std::string_view(next, size);
+  for (const auto& each : slices)
+    next += each->batches->bytes.copy(next, each->batches->bytes.size());
+  if (cursor != nullptr)
+    *cursor = {.next = outcome.next_offset, .position = ahead};
+  return outcome;
+}
+
+RemoteTier::TimeResult RemoteTier::Search(const Loaded& loaded,
+                                          OffsetRange evicted,
+                                          std::optional<int64_t> timestamp_ms) {
+  const std::pair key(evicted.begin, timestamp_ms);
+  const Offset end = loaded.manifest->end;
+  {
+    const absl::MutexLock lock(&mutex_);
+    const auto known = lookups_.find(key);
+    if (known != lookups_.end() && known->second.end >= evicted.end &&
+        Now() < known->second.until)
+      return known->second.result;
+    if (lookups_.size() >= kRememberedMax) lookups_.clear();
+    lookups_[key] = {end};
+  }
+  const auto found = [this, key, end, owner = partition_->weak_from_this()](
+                         const TimeResult& result) {
+    const auto alive = owner.lock();
+    if (alive == nullptr) return;
+    const absl::MutexLock lock(&mutex_);
+    lookups_[key] = {
+        end, result,
+        result.ok() ? absl::InfiniteDuration() : Now() + kErrorLife};
+  };
+  if (timestamp_ms.has_value()) {
+    loaded.reader->FindTime(loaded.manifest, evicted.begin, *timestamp_ms,
+                            found);
+  } else {
+    loaded.reader->FindTime(loaded.manifest, evicted.begin, log::LargestTime(),
+                            found);
+  }
+  const absl::MutexLock lock(&mutex_);
+  const auto known = lookups_.find(key);
+  if (known == lookups_.end() || known->second.end < evicted.end)
+    return Downloading();
+  return known->second.result;
+}
+
+RemoteTier::TimeResult RemoteTier::FindTime(
+    OffsetRange evicted, std::optional<int64_t> timestamp_ms,
+    const std::optional<log::PartitionLog::TimeMatch>& local) {
+  absl::ReleasableMutexLock lock(&mutex_);
+  const Loaded loaded = loaded_;
+  lock.Release();
+  if (loaded.manifest == nullptr || loaded.manifest->end < evicted.end)
+    return loaded.error.ok() ? Downloading() : loaded.error;
+  const int64_t least_ms =
+      timestamp_ms.value_or(local.has_value() ? local->timestamp_ms : 0);
+  if (NewestIn(*loaded.manifest, evicted) < least_ms) return local;
+  ASSIGN_OR_RETURN(const auto match, Search(loaded, evicted, timestamp_ms));
+  return match.has_value() && match->timestamp_ms >= least_ms ? match : local;
+}
+
+}  // namespace barnabas::broker

@@ -1,0 +1,149 @@
+// RemoteTier: the records of a partition that are in the object store.
+//
+// It holds the newest committed manifest that the broker has loaded, and
+// answers from the cache of downloads. No method waits for the store. A read
+// that needs a download returns nothing, and the partition's readers() wake the
+// reader afterwards. A lookup by time returns Downloading() instead.
+//
+// Thread-safe. Errors: REMOTE_UNAVAILABLE, OVERLOADED and CORRUPT_RECORD, but
+// never OFFSET_OUT_OF_RANGE, after which clients would skip records.
+#ifndef BARNABAS_BROKER_PARTITION_REMOTE_TIER_H_
+#define BARNABAS_BROKER_PARTITION_REMOTE_TIER_H_
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "storage/env/event_loop.h"
+#include "storage/log/partition_log.h"
+#include "storage/remote/manifest.h"
+
+namespace barnabas::remote {
+class RemoteReader;
+}  // namespace barnabas::remote
+
+namespace barnabas::broker {
+
+class Partition;
+
+// What the metadata says about the objects of a partition.
+struct RemoteRange {
+  // Whether the store has records that are not trimmed. The next four fields
+  // are 0 otherwise.
+  bool HasRecords() const { return start < end; }
+  // Whether `log` has the last of these records, or begins after it.
+  bool IsReachedBy(const log::PartitionLog& log) const;
+
+  Offset start{0};
+  Offset end{0};
+  LeaderEpoch last_epoch{0};
+  int64_t size_bytes = 0;
+  // After a restore, a log must reach this offset before it leads.
+  Offset restored_end{0};
+};
+
+// Returns the offset from which `log` may have records that the store lacks.
+Offset EndOfUploaded(const log::PartitionLog& log,
+                     const remote::Manifest& manifest);
+
+// The same call may succeed after kDownloadPoll. Callers that can wait repeat
+// it, at most kDownloadPollsMax times.
+inline constexpr absl::Duration kDownloadPoll = absl::Milliseconds(10);
+inline constexpr int kDownloadPollsMax = 1000;
+absl::Status Downloading();
+bool IsDownloading(const absl::Status& status);
+// Calls `attempt` now, and then on `loop` until it returns true. It must do so
+// if its argument is false.
+void RepeatWhileDownloading(env::EventLoop* loop,
+                            absl::AnyInvocable<bool(bool may_wait)> attempt,
+                            int polls_left = kDownloadPollsMax);
+
+class RemoteTier {
+ public:
+  // Readers get the error of a download for so long, before it is tried again.
+  static constexpr absl::Duration kErrorLife = absl::Seconds(1);
+  static constexpr size_t kRememberedMax = 256;
+  static constexpr size_t kBlocksPerReadMax = 8;
+
+  struct Loaded {
+    // Both are null until a manifest is loaded.
+    std::shared_ptr<const remote::Manifest> manifest = nullptr;
+    remote::RemoteReader* reader = nullptr;
+    // Why a newer manifest could not be loaded.
+    absl::Status error = {};
+  };
+  using TimeResult =
+      absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>>;
+
+  explicit RemoteTier(Partition* partition) : partition_(partition) {}
+
+  void Set(Loaded loaded);
+  std::shared_ptr<const remote::Manifest> manifest() const;
+
+  // Like PartitionLog::Read, for an offset below the committed remote end.
+  absl::StatusOr<log::ReadOutcome> Read(
+      Offset from, int64_t bytes_max, log::ReadCursor* cursor,
+      absl::FunctionRef<char*(size_t)> allocate);
+  // Completes the result of a search in the log, which lacks the offsets
+  // `evicted`. Without a timestamp, it finds the largest one.
+  TimeResult FindTime(OffsetRange evicted, std::optional<int64_t> timestamp_ms,
+                      const std::optional<log::PartitionLog::TimeMatch>& local);
+
+  // Whether uploaded records may leave the disks, so that new replicas need not
+  // copy them.
+  bool evicts() const { return evicts_; }
+  void set_evicts(bool evicts) { evicts_ = evicts; }
+  // While a point is being written, compaction must not use later records (O6).
+  Offset compaction_limit() const { return Offset(compaction_limit_.load()); }
+  void LimitCompaction(Offset end = Offset(INT64_MAX)) {
+    compaction_limit_ = end.value();
+  }
+
+ private:
+  struct Slice;
+  struct Failure {
+    absl::Status error;
+    absl::Duration until;
+  };
+  struct Lookup {
+    // The end of the manifest that was searched.
+    Offset end;
+    TimeResult result = Downloading();
+    absl::Duration until = absl::InfiniteDuration();
+  };
+
+  // Returns null if the batches are not in the cache.
+  absl::StatusOr<std::shared_ptr<Slice>> ReadBlock(Offset from,
+                                                   int64_t bytes_max,
+                                                   int blocks_ahead);
+  void OnDownloaded(Offset from, const absl::Status& result);
+  TimeResult Search(const Loaded& loaded, OffsetRange evicted,
+                    std::optional<int64_t> timestamp_ms);
+  absl::Duration Now() const;
+
+  Partition* const partition_;
+
+  std::atomic<bool> evicts_ = false;
+  std::atomic<int64_t> compaction_limit_ = INT64_MAX;
+
+  // It is taken before that of the partition's readers.
+  mutable absl::Mutex mutex_;
+  Loaded loaded_ ABSL_GUARDED_BY(mutex_);
+  // The readers at these offsets wait for a manifest.
+  std::vector<Offset> unlisted_ ABSL_GUARDED_BY(mutex_);
+  std::map<Offset, Failure> failures_ ABSL_GUARDED_BY(mutex_);
+  // By log start and timestamp.
+  std::map<std::pair<Offset, std::optional<int64_t>>, Lookup> lookups_
+      ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_PARTITION_REMOTE_TIER_H_

@@ -1,0 +1,188 @@
+#include "broker/remote/bundle_writer.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "broker/partition/batch_verification.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+#include "storage/record/batch_reader.h"
+#include "storage/record/crc32c.h"
+
+namespace barnabas::broker {
+namespace {
+
+constexpr int64_t kBacklogChunksMax = 4;
+
+class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
+ public:
+  BundleWriter(RemoteContext* context, int64_t stamp,
+               std::function<bool()> is_held, RemoteReply reply)
+      : context_(context),
+        stamp_(stamp),
+        is_held_(std::move(is_held)),
+        reply_(std::move(reply)) {}
+
+  void Begin(const internal::v1::BundleCall& call) {
+    for (const archive::Cut& cut : call.partitions()) {
+      const absl::Status added = Add(&(*answer_.add_partitions() = cut));
+      if (!added.ok()) return reply_(added);
+    }
+    std::stable_sort(
+        parts_.begin(), parts_.end(),
+        [](const Part& a, const Part& b) { return a.owner < b.owner; });
+    Continue();
+  }
+
+ private:
+  struct Part {
+    archive::Cut* cut;
+    std::shared_ptr<Partition> partition;
+    std::shared_ptr<const log::PartitionLog> log;
+    // The topic if it is compacted, and otherwise nil.
+    TopicId owner;
+    Offset from;
+    Offset tombstone_floor;
+    Offset next = from;
+  };
+
+  absl::Status Add(archive::Cut* cut) {
+    const std::shared_ptr<Partition> partition =
+        context_->table->Find(archive::KeyOf(*cut));
+    if (partition == nullptr) return NotYet("a partition has moved");
+    ASSIGN_OR_RETURN(const auto log, partition->Log());
+    const Offset floor = log->facts().tombstone_floor;
+    internal::v1::PieceChain& chain = *cut->mutable_chain();
+    // As for a follower: the log must have the same records, and all later
+    // tombstones.
+    const auto common = log->EndOfEpoch(LeaderEpoch(chain.leader_epoch()));
+    if (chain.pieces() == 0 || !common.has_value() ||
+        common->second.value() < chain.end() || floor.value() > chain.end()) {
+      chain.Clear();
+      chain.set_since_ms(context_->WallMs());
+      chain.set_tombstone_floor(floor.value());
+    }
+    const Offset from(
+        std::max({cut->start(), cut->remote().end(), chain.end()}));
+    const bool compacted = partition->settings().log.compaction.enabled;
+    ASSIGN_OR_RETURN(const int64_t bytes, log->SizeFrom(from));
+    if (!compacted && bytes > kBacklogChunksMax * context_->sizes.chunk_bytes) {
+      cut->set_coverage(archive::Cut::COVERAGE_PARTIAL);
+      return absl::OkStatus();
+    }
+    chain.set_end(cut->end());
+    chain.set_leader_epoch(cut->leader_epoch());
+    parts_.push_back({cut, partition, log,
+                      compacted ? partition->key().topic : TopicId(), from,
+                      floor});
+    return absl::OkStatus();
+  }
+
+  void Continue() {
+    const auto self = shared_from_this();
+    if (done_ == parts_.size()) return reply_(std::move(answer_));
+    if (context_->UploadDelay() > absl::ZeroDuration() && is_held_()) {
+      context_->loop->After(std::min(context_->UploadDelay(), absl::Seconds(1)),
+                            [self] { self->Continue(); });
+      return;
+    }
+    context_->RunOnWorker(
+        [self, done = context_->On(std::bind_front(
+                   &BundleWriter::Upload, self))] { done(self->Fill()); });
+  }
+
+  void Upload(const absl::Status& filled) {
+    if (!filled.ok()) return reply_(filled);
+    if (!is_held_()) return reply_(NotYet("the point was given up"));
+    if (bytes_.empty()) return Continue();
+    internal::v1::Bundle& bundle = *answer_.add_bundles();
+    bundle.set_name(archive::BundleName(stamp_, context_->Draw()));
+    bundle.set_size(std::ssize(bytes_));
+    context_->ChargeUpload(bundle.size());
+    context_->archive().Put(
+        bundle.name(), std::exchange(bytes_, {}),
+        [self = shared_from_this()](const absl::Status& put) {
+          put.ok() ? self->Continue() : self->reply_(put);
+        });
+  }
+
+  // The methods below run on a worker.
+  absl::Status Fill() {
+    const TopicId owner = parts_[done_].owner;
+    while (done_ < parts_.size() && parts_[done_].owner == owner &&
+           std::ssize(bytes_) < context_->sizes.chunk_bytes) {
+      Part& part = parts_[done_];
+      if (part.next.value() < part.cut->end()) {
+        RETURN_IF_ERROR(WithContext(
+            ConfirmDamage(*part.partition, AddPiece(part), part.next,
+                          kBatchBytesMax),
+            absl::StrCat(part.partition->topic(), ":", part.cut->partition())));
+        continue;
+      }
+      const log::PartitionLog::Facts facts = part.log->facts();
+      if (facts.log_end.value() < part.cut->end() ||
+          facts.tombstone_floor > std::max(part.tombstone_floor, part.from))
+        return NotYet("a log has lost records or tombstones while it was read");
+      ++done_;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status AddPiece(Part& part) {
+    const Offset end(part.cut->end());
+    ASSIGN_OR_RETURN(
+        const log::ReadOutcome read,
+        part.log->Read(part.next, end, context_->sizes.block_bytes, nullptr,
+                       [this](size_t size) {
+                         buffer_.resize(std::max(size, buffer_.size()));
+                         return buffer_.data();
+                       }));
+    if (read.bytes.empty()) {
+      part.next = end;
+      return absl::OkStatus();
+    }
+    internal::v1::Piece& piece = *part.cut->add_pieces();
+    for (record::BatchReader batches(read.bytes);;) {
+      ASSIGN_OR_RETURN(const auto batch, batches.Next());
+      if (!batch.has_value()) break;
+      if (record::BatchCrc({&batch->bytes, 1}) != batch->header.crc ||
+          batch->header.leader_epoch.value() > part.cut->leader_epoch())
+        return MakeError(ErrorCode::kCorruptRecord,
+                         "a batch is damaged or was replaced",
+                         "barnabas partition verify --all");
+      piece.set_end(batch->header.NextOffset().value());
+    }
+    piece.set_bundle(answer_.bundles_size());
+    piece.set_position(std::ssize(bytes_));
+    piece.set_size(static_cast<int32_t>(read.size()));
+    piece.set_crc(record::Crc32c(read.bytes));
+    bytes_.append(read.bytes);
+    part.next = read.next_offset;
+    internal::v1::PieceChain& chain = *part.cut->mutable_chain();
+    chain.set_bytes(chain.bytes() + read.size());
+    chain.set_pieces(chain.pieces() + 1);
+    return absl::OkStatus();
+  }
+
+  RemoteContext* const context_;
+  const int64_t stamp_;
+  const std::function<bool()> is_held_;
+  const RemoteReply reply_;
+
+  RemoteAnswer answer_;
+  std::vector<Part> parts_;
+  size_t done_ = 0;
+  std::string bytes_;
+  std::string buffer_;
+};
+
+}  // namespace
+
+void WriteBundles(RemoteContext* context, const internal::v1::BundleCall& call,
+                  std::function<bool()> is_held, RemoteReply reply) {
+  std::make_shared<BundleWriter>(context, call.stamp(), std::move(is_held),
+                                 std::move(reply))
+      ->Begin(call);
+}
+
+}  // namespace barnabas::broker

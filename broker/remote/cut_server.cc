@@ -1,0 +1,109 @@
+#include "broker/remote/cut_server.h"
+
+#include "broker/remote/bundle_writer.h"
+#include "proto/types/internal_topics.h"
+
+namespace barnabas::broker {
+
+using internal::v1::CutCall;
+
+void CutServer::Release() {
+  for (const auto& [key, hold] : std::exchange(holds_, {}))
+    hold.partition->tier().LimitCompaction();
+  attempt_ = 0;
+}
+
+void CutServer::Tick() {
+  if (context_->Now() > until_) Release();
+}
+
+Offset CutServer::NeededOf(const TopicPartition& key) const {
+  const auto hold = holds_.find(key);
+  return hold == holds_.end() ? Offset(INT64_MAX) : hold->second.needed;
+}
+
+RemoteAnswer CutServer::Report(const CutCall& call) {
+  if (call.attempt() != attempt_) Release();
+  attempt_ = call.attempt();
+  until_ = context_->Now() + kHoldMax;
+  const image::ClusterImage image = context_->image();
+  std::vector<TopicPartition> keys;
+  if (call.step() == CutCall::STEP_RECORDS) {
+    keys = image.PartitionsOn(context_->self);
+  } else if (const auto* topic = image.FindTopic(
+                 call.step() == CutCall::STEP_OFFSETS ? kOffsetsTopic
+                                                      : kTransactionsTopic)) {
+    for (int32_t i = 0; i < std::ssize(topic->partitions); ++i)
+      keys.push_back({topic->id, PartitionIndex(i)});
+  }
+  RemoteAnswer answer;
+  for (const TopicPartition& key : keys) {
+    if (image.FindPartition(key)->leader != context_->self) continue;
+    const std::shared_ptr<Partition> partition = context_->table->Find(key);
+    if (partition == nullptr ||
+        (call.step() == CutCall::STEP_RECORDS &&
+         FindInternalTopic(partition->topic()) != nullptr))
+      continue;
+    // The limit comes first, so that no compaction has passed the reported end.
+    if (call.step() != CutCall::STEP_RESUME &&
+        holds_.emplace(key, Hold{partition, partition->remote().end}).second)
+      partition->tier().LimitCompaction(partition->high_watermark());
+    const auto now = partition->Serve(std::nullopt);
+    if (!now.ok() || !now->end_known) continue;
+    // With too few in-sync replicas, it may not know what earlier leaders have
+    // committed.
+    const auto earlier = partition->EndOfEpoch(now->epoch.Plus(-1));
+    if (earlier.has_value() && now->high_watermark < earlier->second) continue;
+    archive::Cut& cut = *answer.add_partitions();
+    cut.set_topic_id(key.topic.ToString());
+    cut.set_partition(key.partition.value());
+    cut.set_start(now->log_start.value());
+    cut.set_end(now->high_watermark.value());
+    cut.set_leader_epoch(now->epoch.value());
+    cut.mutable_chain()->set_bytes(now->size_bytes);
+  }
+  return answer;
+}
+
+void CutServer::Serve(const CutCall& call, const RemoteReply& reply) {
+  if (call.step() == CutCall::STEP_UNSPECIFIED) {
+    if (call.attempt() == attempt_) Release();
+    return reply(RemoteAnswer());
+  }
+  if (call.step() == CutCall::STEP_PAUSE)
+    return context_->pause(kPauseMax,
+                           context_->On([=, this] { reply(Report(call)); }));
+  reply(Report(call));
+  if (call.step() == CutCall::STEP_RESUME)
+    context_->pause(absl::ZeroDuration(), [] {});
+}
+
+void CutServer::Serve(const internal::v1::BundleCall& call,
+                      const RemoteReply& reply) {
+  const auto is_held = [this, attempt = call.attempt()] {
+    return attempt == attempt_;
+  };
+  if (!context_->access().ok()) return reply(context_->access());
+  std::set<TopicPartition> needed;
+  for (const archive::Cut& cut : call.partitions()) {
+    const auto hold = holds_.find(archive::KeyOf(cut));
+    if (!is_held() || hold == holds_.end() ||
+        hold->second.partition != context_->table->Find(hold->first))
+      return reply(NotYet("it no longer holds the records of the cut"));
+    hold->second.needed = Offset(cut.remote().end());
+    needed.insert(hold->first);
+  }
+  std::erase_if(holds_, [&](const auto& hold) {
+    if (!needed.contains(hold.first))
+      hold.second.partition->tier().LimitCompaction();
+    return !needed.contains(hold.first);
+  });
+  until_ = absl::InfiniteDuration();
+  WriteBundles(context_, call, is_held,
+               [=, this](absl::StatusOr<RemoteAnswer> answer) {
+                 if (is_held()) Release();
+                 reply(std::move(answer));
+               });
+}
+
+}  // namespace barnabas::broker

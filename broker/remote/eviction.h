@@ -1,0 +1,34 @@
+// Evict: removes the segments of a replica whose records are in the store (O1).
+//
+// Call it on the loop of the partition. Errors are those of
+// PartitionLog::AdvanceStart.
+#ifndef BARNABAS_BROKER_REMOTE_EVICTION_H_
+#define BARNABAS_BROKER_REMOTE_EVICTION_H_
+
+#include <cstdint>
+#include <optional>
+
+#include "broker/partition/partition.h"
+
+namespace barnabas::broker {
+
+struct Eviction {
+  // The remote end that the broker has saved, or less.
+  Offset limit;
+  // Without it, nothing is removed by age.
+  std::optional<int64_t> now_ms = std::nullopt;
+  // The local retention. Negative values leave only that of the topic.
+  int64_t local_ms = -1;
+  int64_t local_bytes = -1;
+  // It is set while the disk is nearly full. The older half of the log then
+  // goes, and an active segment of this size is closed.
+  std::optional<int64_t> early_bytes = std::nullopt;
+};
+
+// `workers` remove the files.
+absl::Status Evict(Partition& partition, const Eviction& eviction,
+                   env::WorkerPool* workers);
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_REMOTE_EVICTION_H_

@@ -1,0 +1,136 @@
+#include "broker/remote/log_restore.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+#include "storage/log/replacement_batches.h"
+#include "storage/record/batch_reader.h"
+
+namespace barnabas::broker {
+namespace {
+
+constexpr char kRestoreProblem[] = "a log cannot be completed from the store";
+
+absl::Status AppendRestored(const archive::Cut& cut, std::string_view bytes,
+                            log::PartitionLog* log) {
+  for (record::BatchReader batches(bytes);;) {
+    ASSIGN_OR_RETURN(const auto batch, batches.Next());
+    if (!batch.has_value()) return absl::OkStatus();
+    const log::PartitionLog::Facts facts = log->facts();
+    if (batch->header.NextOffset() <= facts.log_end) continue;
+    const Offset begin =
+        std::min(batch->header.base_offset, Offset(cut.start()));
+    const Offset floor(cut.chain().tombstone_floor());
+    if (facts.log_start == facts.log_end && cut.remote().end() <= cut.start() &&
+        (begin != facts.log_end || floor > facts.tombstone_floor))
+      RETURN_IF_ERROR(log->Restart(begin, floor));
+    RETURN_IF_ERROR(log->AppendAsFollower(
+        {.header = batch->header, .slices = {&batch->bytes, 1}}));
+  }
+}
+
+// Compaction has removed the last records, or the point lacks them. Their
+// offsets are not used again.
+absl::Status FillToEnd(const archive::Cut& cut, int64_t now_ms,
+                       log::PartitionLog* log) {
+  const log::PartitionLog::Facts facts = log->facts();
+  const Offset from = std::max(facts.log_end, Offset(cut.start()));
+  const Offset end = std::min(Offset(cut.end()), from.Plus(INT32_MAX));
+  if (from >= end) return absl::OkStatus();
+  const LeaderEpoch epoch =
+      std::max(facts.last_epoch, LeaderEpoch(cut.leader_epoch()));
+  return AppendRestored(cut, log::BuildEmptyBatch({from, end}, epoch, now_ms),
+                        log);
+}
+
+}  // namespace
+
+void LogRestore::Tick(
+    const std::vector<std::shared_ptr<Partition>>& incomplete) {
+  const std::string source = context_->image().remote_store().source();
+  if (incomplete.empty() && running_.empty()) {
+    if (source.empty()) {
+      cuts_.clear();
+      source_ = nullptr;
+    }
+    return context_->Note(kRestoreProblem, absl::OkStatus());
+  }
+  if (!source.empty() && source_ == nullptr) return LoadSource(source);
+  for (const std::shared_ptr<Partition>& each : incomplete) {
+    if (running_.size() < kLogsAtOnce && running_.insert(each->key()).second)
+      Continue(each);
+  }
+}
+
+void LogRestore::LoadSource(const std::string& name) {
+  if (std::exchange(loading_, true)) return;
+  context_->archive().LoadPoint(name, [this](const auto& point) {
+    loading_ = false;
+    context_->Note(kRestoreProblem, point.status());
+    if (!point.ok()) return;
+    source_ = *point;
+    cuts_ = archive::CutsOf(*source_);
+    on_free_();
+  });
+}
+
+void LogRestore::Continue(const std::shared_ptr<Partition>& partition) {
+  const auto log = partition->Log();
+  if (!log.ok() || !partition->IsIncomplete())
+    return End(*partition, log.status());
+  const RemoteRange remote = partition->remote();
+  const Offset end = (*log)->facts().log_end;
+  if (!remote.IsReachedBy(**log) || end >= remote.restored_end)
+    return Run(partition, [](log::PartitionLog*) { return absl::OkStatus(); });
+  if (!cuts_.contains(partition->key()))
+    return End(*partition, NotYet("the point is not loaded"));
+  const std::shared_ptr<const archive::Cut> cut(source_,
+                                                cuts_.at(partition->key()));
+  const auto& pieces = cut->pieces();
+  const auto next = std::partition_point(
+      pieces.begin(), pieces.end(),
+      [end](const auto& each) { return each.end() <= end.value(); });
+  if (next == pieces.end())
+    return Run(partition,
+               [cut, now_ms = context_->WallMs()](log::PartitionLog* own) {
+                 return FillToEnd(*cut, now_ms, own);
+               });
+  if (context_->disk != nullptr && context_->disk->facts().full)
+    return End(*partition, MakeError(ErrorCode::kDiskFull, "the disk is full",
+                                     "give the broker more space"));
+  context_->archive().LoadPiece(
+      *source_, *cut, static_cast<int>(next - pieces.begin()),
+      [=, this](absl::StatusOr<std::string> piece) {
+        if (!piece.ok()) return End(*partition, piece.status());
+        Run(partition, [cut, end,
+                        bytes = *std::move(piece)](log::PartitionLog* own) {
+          // It may have followed another leader meanwhile.
+          return own->facts().log_end == end ? AppendRestored(*cut, bytes, own)
+                                             : absl::OkStatus();
+        });
+      });
+}
+
+void LogRestore::Run(const std::shared_ptr<Partition>& partition,
+                     LogSyncer::Work work) {
+  const auto done = context_->On([this, partition](const absl::Status& status) {
+    status.ok() ? Continue(partition) : End(*partition, status);
+  });
+  partition->loop()->PostAlways(
+      [partition, done, work = std::move(work)]() mutable {
+        partition->CompleteLog(std::move(work), done);
+      });
+}
+
+void LogRestore::End(const Partition& partition, const absl::Status& status) {
+  running_.erase(partition.key());
+  if (status.ok()) return on_free_();
+  context_->Note(
+      kRestoreProblem,
+      WithContext(status, absl::StrCat(partition.topic(), ":",
+                                       partition.key().partition.value())));
+}
+
+}  // namespace barnabas::broker

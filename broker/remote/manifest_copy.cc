@@ -1,0 +1,140 @@
+#include "broker/remote/manifest_copy.h"
+
+#include <glog/logging.h>
+
+#include <algorithm>
+
+#include "storage/log/checkpoint_file.h"
+
+namespace barnabas::broker {
+namespace {
+
+constexpr char kManifestFileName[] = "remote-manifest";
+
+}  // namespace
+
+std::string ManifestCopy::Directory() const {
+  return context_->data_dir + "/" + partition_->key().ToString();
+}
+
+ManifestCopy::Shared ManifestCopy::Find(const std::string& ref) const {
+  if (ref == current_.ref) return current_.manifest;
+  return ref == expected_.ref ? expected_.manifest : nullptr;
+}
+
+ManifestCopy::Shared ManifestCopy::Refresh(const image::ClusterImage& image) {
+  const TopicPartition& key = partition_->key();
+  const std::string& ref = image.RemoteOf(key).manifest();
+  if (ref != current_.ref && (ref.empty() || ref == expected_.ref)) {
+    current_ = ref.empty() ? Known() : expected_;
+    Publish(absl::OkStatus());
+  }
+  if (ref.empty())
+    return std::make_shared<remote::Manifest>(remote::Manifest{key});
+  Save();
+  if (ref == current_.ref) return current_.manifest;
+  if (context_->Now() < load_at_) return nullptr;
+  load_at_ = absl::InfiniteDuration();
+  const image::PartitionState& state = *image.FindPartition(key);
+  std::vector<BrokerId> peers = state.replicas;
+  std::erase(peers, context_->self);
+  std::stable_partition(peers.begin(), peers.end(),
+                        [&](BrokerId id) { return id != state.leader; });
+  const auto next = context_->On(
+      [self = shared_from_this(), ref, peers](const std::string& bytes) {
+        self->OnBytes(ref, bytes, peers);
+      });
+  if (current_.manifest != nullptr) {
+    next(std::string());
+    return nullptr;
+  }
+  // A file that cannot be read is replaced from the next source.
+  context_->RunOnWorker([files = context_->files,
+                         path = Directory() + "/" + kManifestFileName, next] {
+    next(log::ReadSmallFile(files, path).value_or(std::nullopt).value_or(""));
+  });
+  return nullptr;
+}
+
+void ManifestCopy::OnBytes(const std::string& ref, const std::string& bytes,
+                           std::vector<BrokerId> peers) {
+  const auto object = remote::ObjectRef::Decode(ref);
+  if (!object.has_value())
+    return OnLoaded(
+        ref, remote::DamagedObject("the reference to a manifest is invalid"));
+  if (object->HasIndex(bytes))
+    return OnLoaded(ref, remote::DecodeManifest(bytes));
+  const auto self = shared_from_this();
+  if (peers.empty()) {
+    return context_->archive().reader().LoadManifest(
+        partition_->key(), *object,
+        context_->On(std::bind_front(&ManifestCopy::OnLoaded, self, ref)));
+  }
+  RemoteCall call;
+  call.set_partition(partition_->key().ToString());
+  call.set_manifest(ref);
+  const BrokerId peer = peers.back();
+  peers.pop_back();
+  context_->Call(
+      peer, call, 0, [=](const absl::StatusOr<RemoteAnswer>& answer) {
+        self->OnBytes(ref, answer.ok() ? answer->manifest() : "", peers);
+      });
+}
+
+void ManifestCopy::OnLoaded(const std::string& ref,
+                            absl::StatusOr<remote::Manifest> manifest) {
+  load_at_ = context_->Now() + absl::Seconds(manifest.ok() ? 0 : 1);
+  const image::ClusterImage image = context_->image();
+  const std::string& committed = image.RemoteOf(partition_->key()).manifest();
+  if (committed == current_.ref || committed.empty()) return;
+  if (manifest.ok())
+    current_ = {ref, std::make_shared<remote::Manifest>(std::move(*manifest))};
+  Publish(manifest.status());
+}
+
+void ManifestCopy::Publish(const absl::Status& error) {
+  partition_->tier().Set(
+      {current_.manifest, &context_->archive().reader(), error});
+}
+
+void ManifestCopy::Save() {
+  if (saving_ || saved_ref_ == current_.ref || current_.manifest == nullptr ||
+      !partition_->Log().ok())
+    return;
+  saving_ = true;
+  saved_ref_ = current_.ref;
+  const auto done =
+      context_->On([self = shared_from_this()](const absl::Status& saved) {
+        self->saving_ = false;
+        LOG_IF(WARNING, !saved.ok() && self->partition_->Log().ok())
+            << "The manifest of partition " << self->partition_->key()
+            << " has no local copy until it changes: " << saved.message();
+      });
+  context_->RunOnWorker([files = context_->files, directory = Directory(),
+                         manifest = current_.manifest, done] {
+    done(log::ReplaceFileIfDifferent(files, directory, kManifestFileName,
+                                     remote::EncodeManifest(*manifest)));
+  });
+}
+
+const remote::ManifestEntries& ManifestCopy::FirstPage() {
+  const bool paged =
+      current_.manifest != nullptr && !current_.manifest->pages.empty();
+  const remote::ObjectRef first =
+      paged ? current_.manifest->pages.front().object : remote::ObjectRef();
+  if (std::exchange(page_ref_, first) == first) return page_;
+  page_.clear();
+  if (!paged) return page_;
+  context_->archive().reader().LoadPage(
+      partition_->key(), first,
+      context_->On([self = shared_from_this(), first](
+                       const absl::StatusOr<remote::ManifestEntries>& page) {
+        if (self->page_ref_ != first) return;
+        // After an error, the next call tries again.
+        if (!page.ok()) self->page_ref_ = {};
+        self->page_ = page.value_or(remote::ManifestEntries());
+      }));
+  return page_;
+}
+
+}  // namespace barnabas::broker

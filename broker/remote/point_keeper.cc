@@ -1,0 +1,339 @@
+#include "broker/remote/point_keeper.h"
+
+#include <glog/logging.h>
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "metadata/config/effective.h"
+#include "metadata/image/snapshot_bytes.h"
+#include "proto/types/backoff.h"
+#include "proto/types/error.h"
+#include "proto/types/internal_topics.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::broker {
+namespace {
+
+using archive::Cut;
+
+constexpr char kPointProblem[] = "the backup gets no complete point";
+
+bool HasBackups(const archive::Point& point) {
+  return std::any_of(point.partitions().begin(), point.partitions().end(),
+                     [](const Cut& each) {
+                       return each.coverage() != Cut::COVERAGE_UNSPECIFIED ||
+                              !each.remote().manifest().empty();
+                     });
+}
+
+std::string NameOfCut(const image::ClusterImage& image, const Cut& cut) {
+  return absl::StrCat(image.FindTopic(archive::KeyOf(cut).topic)->name, ":",
+                      cut.partition());
+}
+
+}  // namespace
+
+absl::Duration PointKeeper::Age() const {
+  return absl::Milliseconds(keeps_ ? context_->WallMs() - current_ms_ : 0);
+}
+
+void PointKeeper::Tick(bool is_keeper) {
+  if (attempt_ != nullptr) return;
+  const image::ClusterImage image = context_->image();
+  if (!std::exchange(keeps_, is_keeper)) {
+    const int64_t complete_ms = image.remote_store().complete_ms();
+    current_ms_ = complete_ms > 0 ? complete_ms : context_->WallMs();
+  }
+  if (!is_keeper) return context_->Note(kPointProblem, absl::OkStatus());
+  const absl::Duration interval = absl::Milliseconds(
+      config::ClusterConfigOf(image).remote_point_interval_ms());
+  const absl::Duration now = context_->Now();
+  // `cluster restore` waits for the first point.
+  const bool restores = !image.remote_store().source().empty();
+  if (!context_->MayWrite() || (failures_ == 0 && now < began_ + interval) ||
+      now < ended_ + DoubledDelay(
+                         {absl::Milliseconds(100),
+                          std::min(interval, absl::Seconds(restores ? 1 : 10))},
+                         failures_))
+    return;
+  began_ = now;
+  attempt_ = std::make_unique<Attempt>();
+  context_->archive().ReadCatalog(
+      /*whole=*/false, [this](const absl::StatusOr<archive::Catalog>& catalog) {
+        const absl::Status owned = catalog.ok()
+                                       ? catalog->CheckOwner(context_->image())
+                                       : catalog.status();
+        owned.ok() ? Begin() : End(owned);
+      });
+}
+
+void PointKeeper::Begin() {
+  Attempt& attempt = *attempt_;
+  attempt.time_ms = context_->WallMs();
+  attempt.before = context_->image();
+  const image::RemoteStore& store = attempt.before.remote_store();
+  if (store.point() != previous_name_) {
+    return context_->archive().LoadPoint(
+        store.point(), [this, name = store.point()](const auto& point) {
+          if (!point.ok() &&
+              CodeOf(point.status()) != ErrorCode::kCorruptRecord)
+            return End(point.status());
+          LOG_IF(WARNING, !point.ok())
+              << "The next point uploads all its bundles again: "
+              << point.status().message();
+          previous_ = point.value_or(std::make_shared<archive::Point>());
+          previous_name_ = name;
+          Begin();
+        });
+  }
+  attempt.topics = BackedUpTopics(attempt.before);
+  if (attempt.topics.empty() && !HasBackups(*previous_) &&
+      store.source().empty())
+    return End(absl::OkStatus());
+  attempt.id = context_->Draw();
+  attempt.distrusts = distrusts_;
+  Collect(internal::v1::CutCall::STEP_PAUSE);
+}
+
+void PointKeeper::Collect(Step step) {
+  const std::vector<BrokerId> brokers = UnfencedBrokers(attempt_->before);
+  const bool last = step == internal::v1::CutCall::STEP_RESUME;
+  RemoteCall call;
+  call.mutable_cut()->set_step(step);
+  call.mutable_cut()->set_attempt(attempt_->id);
+  const auto found = std::make_shared<Cuts>();
+  const auto ask = [=, this](size_t i, const archive::Done& done) {
+    context_->Call(brokers[i], call, 0,
+                   [=, this](const absl::StatusOr<RemoteAnswer>& answer) {
+                     // Plan notices the partitions of a broker that does not
+                     // answer.
+                     if (!answer.ok()) return done(absl::OkStatus());
+                     for (const Cut& cut : answer->partitions()) {
+                       const auto* const state =
+                           attempt_->before.FindPartition(archive::KeyOf(cut));
+                       if (state != nullptr &&
+                           state->leader_epoch.value() == cut.leader_epoch())
+                         (*found)[archive::KeyOf(cut)] = cut;
+                     }
+                     done(absl::OkStatus());
+                   });
+  };
+  archive::RunSteps(
+      brokers.size(), brokers.size(), ask, [=, this](const absl::Status&) {
+        if (!last) {
+          attempt_->reported.merge(*found);
+          return Collect(static_cast<Step>(step + 1));
+        }
+        const image::TopicState* const topic =
+            attempt_->before.FindTopic(kTransactionsTopic);
+        for (const auto& [key, cut] : attempt_->reported) {
+          if (topic != nullptr && key.topic == topic->id &&
+              (!found->contains(key) || found->at(key).end() != cut.end()))
+            return End(
+                NotYet("the brokers did not answer within the pause of the "
+                       "transactions"));
+        }
+        OnCut();
+      });
+}
+
+void PointKeeper::OnCut() {
+  const absl::Status planned = Plan(attempt_->before);
+  if (!planned.ok() || IsUnchanged()) return End(planned);
+  context_->ProposeStore(
+      attempt_->before.remote_store(),
+      [this](const absl::StatusOr<image::ClusterImage>& after) {
+        if (!after.ok()) return End(after.status());
+        attempt_->after = *after;
+        if (BackedUpTopics(*after) != attempt_->topics)
+          return End(NotYet("the tiered topics have changed during the cut"));
+        const absl::Status valid = Plan(*after);
+        valid.ok() ? UploadBundles() : End(valid);
+      });
+}
+
+absl::Status PointKeeper::Plan(const image::ClusterImage& image) {
+  Attempt& attempt = *attempt_;
+  attempt.point.Clear();
+  attempt.cuts.clear();
+  attempt.uploads.clear();
+  *attempt.point.mutable_bundles() = previous_->bundles();
+  auto earlier = archive::CutsOf(*previous_);
+  absl::Status status;
+  image.ForEachTopic([&](const image::TopicState& topic) {
+    const bool backed_up = attempt.topics.contains(topic.id);
+    const int64_t lag_max_ms =
+        backed_up
+            ? config::TopicConfigOf(image, topic.id).max_compaction_lag_ms()
+            : 0;
+    for (int32_t i = 0; i < std::ssize(topic.partitions); ++i) {
+      const TopicPartition key{topic.id, PartitionIndex(i)};
+      const image::PartitionState& state = topic.partitions[i];
+      const image::RemotePartition& remote = attempt.before.RemoteOf(key);
+      const auto reported = attempt.reported.find(key);
+      const bool known =
+          reported != attempt.reported.end() &&
+          reported->second.leader_epoch() == state.leader_epoch.value() &&
+          reported->second.end() >= remote.end();
+      const Cut& source = known                     ? reported->second
+                          : earlier[key] != nullptr ? *earlier[key]
+                                                    : Cut::default_instance();
+      Cut& cut = *(attempt.cuts[key] = attempt.point.add_partitions());
+      cut.set_topic_id(topic.id.ToString());
+      cut.set_partition(i);
+      cut.set_leader_epoch(state.leader_epoch.value());
+      cut.set_start(std::max(source.start(), remote.start()));
+      cut.set_end(std::max({source.end(), remote.end(), cut.start()}));
+      if (remote.version() > 0) *cut.mutable_remote() = remote;
+      if (!image.remote_store().source().empty() &&
+          source.end() < remote.restored_end())
+        status.Update(
+            NotYet(NameOfCut(image, cut) + " is still being restored"));
+      if (!backed_up) continue;
+      cut.set_coverage(known ? Cut::COVERAGE_COMPLETE : Cut::COVERAGE_PARTIAL);
+      if (!known)
+        attempt.lack.Update(NotYet("no leader has reported the end of " +
+                                   NameOfCut(image, cut)));
+      PlanPieces(state, earlier[key], lag_max_ms, &cut);
+    }
+  });
+  if (failures_ < kAttemptsBeforePartial) status.Update(attempt.lack);
+  return status;
+}
+
+void PointKeeper::PlanPieces(const image::PartitionState& state,
+                             const Cut* previous, int64_t lag_max_ms,
+                             Cut* cut) {
+  if (previous != nullptr && !attempt_->distrusts &&
+      state.loss.epoch.value() <= previous->chain().leader_epoch())
+    archive::CarryPieces(*previous, cut);
+  if (cut->coverage() != Cut::COVERAGE_COMPLETE) return;
+  const internal::v1::PieceChain& chain = cut->chain();
+  const int64_t log_bytes =
+      attempt_->reported.at(archive::KeyOf(*cut)).chain().bytes();
+  const bool grown =
+      cut->end() > std::max({cut->start(), cut->remote().end(), chain.end()});
+  // The store must also lose the records that compaction has removed.
+  const bool overdue = attempt_->time_ms - chain.since_ms() > lag_max_ms &&
+                       (grown || chain.bytes() > log_bytes);
+  const bool replaces = overdue || archive::IsWasteful(chain, log_bytes);
+  // Only a new leader can tell whether it has the records of the pieces.
+  if (!grown && !replaces &&
+      (chain.pieces() == 0 || chain.leader_epoch() == cut->leader_epoch()))
+    return;
+  Cut& asked = *attempt_->uploads[state.leader].add_partitions() = *cut;
+  asked.clear_pieces();
+  if (replaces) asked.clear_chain();
+}
+
+bool PointKeeper::IsUnchanged() const {
+  // The previous point has added two entries to the metadata.
+  const auto& cuts = attempt_->point.partitions();
+  return attempt_->before.version().value() == previous_->base_version() + 2 &&
+         attempt_->uploads.empty() &&
+         std::equal(cuts.begin(), cuts.end(), previous_->partitions().begin(),
+                    previous_->partitions().end(),
+                    [](const Cut& a, const Cut& b) {
+                      return a.start() == b.start() && a.end() == b.end() &&
+                             a.coverage() == b.coverage();
+                    });
+}
+
+void PointKeeper::UploadBundles() {
+  const auto upload = [this](size_t i, const archive::Done& done) {
+    const auto& [broker, wanted] =
+        *std::next(attempt_->uploads.begin(), static_cast<ptrdiff_t>(i));
+    RemoteCall call;
+    *call.mutable_bundle() = wanted;
+    call.mutable_bundle()->set_attempt(attempt_->id);
+    call.mutable_bundle()->set_stamp(attempt_->after.remote_store().version());
+    int64_t bytes = 1;
+    for (const Cut& each : wanted.partitions())
+      bytes += attempt_->reported.at(archive::KeyOf(each)).chain().bytes();
+    context_->Call(
+        broker, call, bytes,
+        [this, done,
+         &asked = wanted](const absl::StatusOr<RemoteAnswer>& answer) {
+          for (const Cut& each : asked.partitions())
+            attempt_->cuts.at(archive::KeyOf(each))
+                ->set_coverage(Cut::COVERAGE_PARTIAL);
+          attempt_->lack.Update(answer.status());
+          if (!answer.ok())
+            return done(failures_ < kAttemptsBeforePartial ? answer.status()
+                                                           : absl::OkStatus());
+          for (const Cut& each : answer->partitions()) {
+            const auto cut = attempt_->cuts.find(archive::KeyOf(each));
+            if (cut != attempt_->cuts.end())
+              archive::AddPieces(each, attempt_->point.bundles_size(),
+                                 cut->second);
+          }
+          attempt_->point.mutable_bundles()->MergeFrom(answer->bundles());
+          done(absl::OkStatus());
+        });
+  };
+  archive::RunSteps(attempt_->uploads.size(), attempt_->uploads.size(), upload,
+                    [this](const absl::Status& status) {
+                      status.ok() ? Write() : End(status);
+                    });
+}
+
+void PointKeeper::Write() {
+  Attempt& attempt = *attempt_;
+  archive::Point& point = attempt.point;
+  point.set_format(1);
+  if (!archive::IsValid(point)) return End(MalformedPeerMessage());
+  for (const Cut& cut : point.partitions()) {
+    if (cut.coverage() == Cut::COVERAGE_PARTIAL && attempt.lack.ok())
+      attempt.lack = MakeError(
+          ErrorCode::kRemoteUnavailable,
+          "the uploads of " + NameOfCut(attempt.after, cut) + " are far behind",
+          "wait, or check the speed of the store and "
+          "remote.upload.max.bytes.per.second");
+  }
+  archive::DropUnusedBundles(&point);
+  point.set_base_version(attempt.before.version().value());
+  point.set_image(image::SnapshotBytes(attempt.after));
+  std::string bytes = point.SerializeAsString();
+  image::RemoteStore store = attempt.after.remote_store();
+  const archive::PointName name{
+      store.version(),
+      archive::StampOf(store.point()).value_or(0),
+      attempt.time_ms,
+      archive::SpanAt(attempt.after, store.version()).value_or(0),
+      std::ssize(bytes),
+      attempt.lack.ok(),
+      archive::HashOf(bytes)};
+  store.set_point(name.ToString());
+  store.clear_source();
+  if (name.complete) store.set_complete_ms(name.time_ms);
+  context_->archive().Put(
+      store.point(), std::move(bytes), [this, store](const absl::Status& put) {
+        if (!put.ok()) return End(put);
+        context_->ProposeStore(store, [this, store](const auto& committed) {
+          if (committed.ok()) {
+            previous_name_ = store.point();
+            previous_ =
+                std::make_shared<archive::Point>(std::move(attempt_->point));
+            if (attempt_->distrusts) distrusts_ = false;
+          }
+          End(committed.status());
+        });
+      });
+}
+
+void PointKeeper::End(const absl::Status& status) {
+  const std::unique_ptr<Attempt> attempt = std::move(attempt_);
+  ended_ = context_->Now();
+  failures_ = status.ok() ? 0 : failures_ + 1;
+  context_->Note(kPointProblem, status.ok() ? attempt->lack : status);
+  if (status.ok() && attempt->lack.ok()) current_ms_ = attempt->time_ms;
+  if (attempt->id == 0) return;
+  RemoteCall release;
+  release.mutable_cut()->set_attempt(attempt->id);
+  // A broker that misses this call ends its holds by itself.
+  for (const BrokerId broker : UnfencedBrokers(attempt->before))
+    context_->Call(broker, release, 0, [](const auto&) {});
+}
+
+}  // namespace barnabas::broker

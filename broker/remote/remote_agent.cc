@@ -1,0 +1,235 @@
+#include "broker/remote/remote_agent.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "metadata/config/effective.h"
+#include "metadata/image/history.h"
+#include "metadata/image/image_diff.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::broker {
+
+RemoteAgent::RemoteAgent(RemoteDeps deps)
+    : context_(std::move(deps)),
+      upload_lag_(context_.registry->AddGauge(
+          "barnabas_remote_upload_lag_seconds",
+          "Longest time for which a led partition has had a chunk to upload.")),
+      point_age_(context_.registry->AddGauge(
+          "barnabas_remote_point_age_seconds",
+          "Age of the newest state that can be restored. It is 0 except on the "
+          "broker that takes the points.")),
+      missing_(context_.registry->AddGauge(
+          "barnabas_remote_missing_objects",
+          "Objects of the newest point that the last sweep did not find.")),
+      usable_(context_.registry->AddGauge(
+          "barnabas_remote_usable",
+          "0 if topics are tiered, and the object store is away or belongs to "
+          "another cluster.")),
+      cached_(context_.registry->AddGauge(
+          "barnabas_remote_cache_bytes",
+          "Memory of the downloads from the object store.")) {
+  context_.loop->PostAlways([this] { Tick(); });
+}
+
+void RemoteAgent::ReadMetadata() {
+  const image::ClusterImage image = context_.image();
+  if (image.version() == image_.version()) return;
+  const bool same = image::ChangesBetween(image_, image).Empty();
+  image_ = image;
+  // Most entries are manifests and points.
+  if (same) return;
+  context_.archive().cache().SetBytesMax(
+      config::BrokerConfigOf(image, context_.self).remote_cache_bytes());
+  context_.ChargeUpload(0);
+  topics_.clear();
+  hosted_.clear();
+  image.ForEachTopic([&](const image::TopicState& each) {
+    if (config::IsTiered(image, each))
+      topics_[each.id] = config::TieringOf(image, each);
+  });
+  has_tiered_topics_ = !topics_.empty();
+  for (const TopicPartition& key : image.PartitionsOn(context_.self)) {
+    if (topics_[key.topic].enabled || image.RemoteOf(key).version() > 0)
+      hosted_.insert(key);
+  }
+  std::erase_if(replicas_, [&](const auto& each) {
+    if (!hosted_.contains(each.first)) each.second->Stop();
+    return !hosted_.contains(each.first);
+  });
+}
+
+TieredReplica* RemoteAgent::Find(const TopicPartition& key) {
+  if (!hosted_.contains(key)) return nullptr;
+  const config::Tiering& tiering = topics_.at(key.topic);
+  const bool has_chunks = (tiering.enabled && !tiering.compacts) ||
+                          !image_.RemoteOf(key).manifest().empty();
+  const std::shared_ptr<Partition> partition =
+      has_chunks ? context_.table->Find(key) : nullptr;
+  if (const auto known = replicas_.find(key); known != replicas_.end()) {
+    if (known->second->partition() == partition) return known->second.get();
+    known->second->Stop();
+    replicas_.erase(known);
+  }
+  if (partition == nullptr) return nullptr;
+  return (replicas_[key] =
+              std::make_shared<TieredReplica>(&context_, &slots_, partition))
+      .get();
+}
+
+void RemoteAgent::Wake() {
+  if (std::exchange(woken_, true)) return;
+  // The pass over many replicas must not occupy the loop.
+  context_.loop->After(absl::Microseconds(10) * hosted_.size(), [this] {
+    woken_ = false;
+    TickReplicas();
+  });
+}
+
+void RemoteAgent::TickReplicas() {
+  ReadMetadata();
+  std::vector<std::shared_ptr<Partition>> incomplete;
+  absl::Duration lag;
+  auto key = hosted_.upper_bound(last_uploader_);
+  for (size_t i = 0; i < hosted_.size(); ++i, ++key) {
+    if (key == hosted_.end()) key = hosted_.begin();
+    std::shared_ptr<Partition> partition = context_.table->Find(*key);
+    if (partition != nullptr && partition->IsIncomplete())
+      incomplete.push_back(std::move(partition));
+    TieredReplica* const replica = Find(*key);
+    if (replica == nullptr) continue;
+    const int uploads = slots_.uploads;
+    replica->Tick(image_, topics_.at(key->topic), cuts_.NeededOf(*key));
+    if (slots_.uploads > uploads) last_uploader_ = *key;
+    lag = std::max(lag, replica->Lag());
+  }
+  restore_.Tick(incomplete);
+  upload_lag_->Set(absl::ToDoubleSeconds(lag));
+}
+
+bool RemoteAgent::IsKeeper() const {
+  const std::vector<BrokerId> brokers = UnfencedBrokers(image_);
+  return !brokers.empty() && brokers.front() == context_.self &&
+         !image_.remote_store().read_only();
+}
+
+void RemoteAgent::Tick() {
+  TickReplicas();
+  if (context_.Now() >= check_at_) CheckStore();
+  cuts_.Tick();
+  const bool keeps =
+      IsKeeper() && (has_tiered_topics_ || context_.access().ok());
+  points_.Tick(keeps);
+  sweep_.Tick(keeps);
+  point_age_->Set(absl::ToDoubleSeconds(points_.Age()));
+  missing_->Set(static_cast<double>(sweep_.missing()));
+  usable_->Set(context_.access().ok() || !has_tiered_topics_ ? 1 : 0);
+  cached_->Set(static_cast<double>(context_.archive().cache().bytes()));
+  context_.loop->After(
+      std::clamp(absl::Microseconds(500) * hosted_.size(), kTick, 10 * kTick),
+      [this] { Tick(); });
+}
+
+void RemoteAgent::CheckStore() {
+  if (image_.remote_store().version() == 0) {
+    if (has_tiered_topics_ && IsKeeper()) return ClaimStore();
+    return context_.Note("it cannot use the store " + context_.url,
+                         absl::OkStatus());
+  }
+  check_at_ = absl::InfiniteDuration();
+  // A running broker never returns to older metadata, except by a recovery.
+  const LogIndex recovered = image::RecoveredAt(image_);
+  context_.archive().ReadCatalog(
+      /*whole=*/compared_ != recovered,
+      [=, this](const absl::StatusOr<archive::Catalog>& catalog) {
+        const absl::Status owned = catalog.ok()
+                                       ? catalog->CheckOwner(context_.image())
+                                       : catalog.status();
+        if (owned.ok()) compared_ = recovered;
+        if (!owned.ok() && IsKeeper()) {
+          if (has_tiered_topics_ && MayClaim(image_)) return ClaimStore();
+          if (!has_tiered_topics_) TryGiveUpStore();
+        }
+        OnChecked(owned);
+      });
+}
+
+void RemoteAgent::TryGiveUpStore() {
+  image::RemoteStore store = image_.remote_store();
+  if (store.complete_ms() == 0 || HasObjects(image_)) return;
+  store.clear_complete_ms();
+  // After a failure, the next check tries again.
+  context_.ProposeStore(store, [](const auto&) {});
+}
+
+void RemoteAgent::ClaimStore() {
+  check_at_ = absl::InfiniteDuration();
+  const auto end = [this](const absl::Status& status) {
+    if (!status.ok()) return OnChecked(status);
+    check_at_ = context_.Now();
+  };
+  context_.archive().Mark(
+      object::kIdentityName, [=, this](const absl::Status& marked) {
+        if (!marked.ok()) return end(marked);
+        context_.archive().ReadCatalog(
+            /*whole=*/true,
+            [=, this](const absl::StatusOr<archive::Catalog>& catalog) {
+              if (!catalog.ok()) return end(catalog.status());
+              // The next check sees whether another cluster has claimed it too.
+              if (catalog->claim.empty() && catalog->points.empty())
+                return context_.archive().Mark(archive::ClaimOf(image_), end);
+              const absl::Status owned = catalog->CheckOwner(context_.image());
+              if (!owned.ok() || image_.remote_store().version() > 0)
+                return end(owned);
+              context_.ProposeStore(
+                  {}, [=](const auto& image) { end(image.status()); });
+            });
+      });
+}
+
+void RemoteAgent::OnChecked(const absl::Status& status) {
+  const bool foreign = CodeOf(status) == ErrorCode::kWrongIdentity;
+  const absl::Duration interval =
+      std::min(kCheckIntervalMax,
+               absl::Milliseconds(
+                   config::ClusterConfigOf(image_).remote_point_interval_ms()));
+  check_at_ =
+      context_.Now() + (status.ok() || (!has_tiered_topics_ && MayClaim(image_))
+                            ? interval
+                            : std::min(interval, absl::Seconds(1)));
+  context_.set_access(status);
+  context_.Note("it cannot use the store " + context_.url,
+                has_tiered_topics_ ? status : absl::OkStatus(),
+                foreign ? v1::HEALTH_KIND_REMOTE_FOREIGN
+                        : v1::HEALTH_KIND_REMOTE_UNAVAILABLE);
+}
+
+void RemoteAgent::Serve(const std::string& body, const SubjectDone& done) {
+  context_.loop->PostAlways([=, this] {
+    const auto call = std::make_shared<RemoteCall>();
+    if (!call->ParseFromString(body)) return done(MalformedPeerMessage());
+    const auto is_current = [=, this] {
+      return context_.image().version().value() >= call->version();
+    };
+    context_.Await(is_current, [=, this] {
+      if (!is_current()) return done(NotYet("it lacks the newest metadata"));
+      Answer(*call, [done](const absl::StatusOr<RemoteAnswer>& answer) {
+        answer.ok() ? done(answer->SerializeAsString()) : done(answer.status());
+      });
+    });
+  });
+}
+
+void RemoteAgent::Answer(const RemoteCall& call, const RemoteReply& reply) {
+  if (call.has_cut()) return cuts_.Serve(call.cut(), reply);
+  if (call.has_bundle()) return cuts_.Serve(call.bundle(), reply);
+  if (call.has_sweep()) return sweep_.Serve(call.sweep(), reply);
+  ReadMetadata();
+  TieredReplica* const replica =
+      Find(TopicPartition::Parse(call.partition()).value_or(TopicPartition()));
+  replica == nullptr ? reply(NotYet("it has no such tiered replica"))
+                     : replica->Serve(call, reply);
+}
+
+}  // namespace barnabas::broker

@@ -1,0 +1,187 @@
+#include "broker/remote/sweep.h"
+
+#include <glog/logging.h>
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "metadata/config/effective.h"
+#include "proto/types/backoff.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::broker {
+namespace {
+
+constexpr char kSweepProblem[] = "old objects are not deleted";
+constexpr char kMissingProblem[] = "the store is damaged";
+constexpr size_t kDeletionsAtOnce = 8;
+
+}  // namespace
+
+int64_t Sweep::WindowMs() const {
+  return config::ClusterConfigOf(context_->image()).remote_restore_window_ms();
+}
+
+void Sweep::ReadOwnCatalog(bool whole,
+                           const archive::Result<archive::Catalog>& done) {
+  context_->archive().ReadCatalog(
+      whole, [=, this](absl::StatusOr<archive::Catalog> catalog) {
+        if (!catalog.ok()) return done(catalog.status());
+        if (!context_->clock->MayDeleteByAge())
+          return done(MakeError(ErrorCode::kVersionMismatch,
+                                "the clock of the broker is in doubt",
+                                "check its time synchronisation"));
+        const absl::Status owned = catalog->CheckOwner(context_->image());
+        owned.ok() ? done(std::move(catalog)) : done(owned);
+      });
+}
+
+void Sweep::LoadRule(const std::string& root,
+                     const archive::Result<Rule>& done) {
+  context_->archive().LoadPoint(root, [=, this](const auto& point) {
+    if (!point.ok()) return done(point.status());
+    context_->archive().Collect(
+        *point, [=](absl::StatusOr<archive::Objects> named) {
+          if (!named.ok()) return done(named.status());
+          done(std::make_shared<archive::GarbageRule>(
+              *archive::StampOf(root), **point, *std::move(named)));
+        });
+  });
+}
+
+void Sweep::Tick(bool is_keeper) {
+  if (running_) return;
+  if (!is_keeper) {
+    missing_ = 0;
+    for (const char* each : {kSweepProblem, kMissingProblem})
+      context_->Note(each, absl::OkStatus());
+    return;
+  }
+  absl::Duration pause = std::min(kIntervalMax, absl::Milliseconds(WindowMs()));
+  if (failures_ > 0)
+    pause = DoubledDelay({absl::Milliseconds(500), pause}, failures_);
+  const std::string point = context_->image().remote_store().point();
+  if (context_->Now() < ended_ + pause || !context_->MayWrite() ||
+      point.empty())
+    return;
+  running_ = true;
+  FindMissing(point);
+}
+
+void Sweep::FindMissing(const std::string& point) {
+  const auto note =
+      [this](const absl::StatusOr<archive::Archive::Verified>& verified) {
+        absl::Status damage = verified.status();
+        if (!damage.ok() && CodeOf(damage) != ErrorCode::kCorruptRecord)
+          return End(damage);
+        missing_ = damage.ok() ? std::ssize(verified->missing) : 1;
+        if (damage.ok() && missing_ > 0) {
+          damage = remote::DamagedObject(absl::StrCat(
+              "it lacks ", missing_, " of ", verified->objects,
+              " objects, such as ", verified->missing.begin()->first));
+          const auto bundle = verified->missing.lower_bound("bundles/");
+          if (bundle != verified->missing.end() &&
+              bundle->first.starts_with("bundles/"))
+            on_missing_bundle_();
+        }
+        context_->Note(kMissingProblem, damage, v1::HEALTH_KIND_REMOTE_DAMAGED);
+        // Earlier points may be the only intact ones.
+        damage.ok() ? FindGarbage() : End(damage);
+      };
+  context_->archive().LoadPoint(point, [=, this](const auto& loaded) {
+    loaded.ok() ? context_->archive().Verify(*loaded, note)
+                : note(loaded.status());
+  });
+}
+
+void Sweep::FindGarbage() {
+  ReadOwnCatalog(
+      /*whole=*/true, [this](const absl::StatusOr<archive::Catalog>& catalog) {
+        if (!catalog.ok()) return End(catalog.status());
+        const auto root = catalog->ChooseRoot(context_->image(),
+                                              context_->WallMs() - WindowMs());
+        if (!root.has_value()) return End(absl::OkStatus());
+        found_.set_root(root->ToString());
+        LoadRule(found_.root(), [this](const absl::StatusOr<Rule>& rule) {
+          if (!rule.ok()) return End(rule.status());
+          const auto visit = [this, rule](const object::ListedObject& each) {
+            if (found_.names_size() < kNamesMax &&
+                (*rule)->IsGarbage(each.name))
+              found_.add_names(each.name);
+          };
+          context_->archive().List(
+              "", visit, [this](const absl::Status& status) {
+                status.ok() && !found_.names().empty() ? Confirm()
+                                                       : End(status);
+              });
+        });
+      });
+}
+
+void Sweep::Confirm() {
+  const image::ClusterImage image = context_->image();
+  if (image.totals().brokers == 1) return Delete();
+  std::vector<BrokerId> others = UnfencedBrokers(image);
+  std::erase(others, context_->self);
+  if (others.empty()) return End(NotYet("no second broker can confirm them"));
+  RemoteCall call;
+  *call.mutable_sweep() = found_;
+  // It downloads the manifest of each partition.
+  context_->Call(others[context_->Draw() % others.size()], call,
+                 (image.totals().partitions + 1) * (64 * kKiB),
+                 [this](const auto& answer) {
+                   answer.ok() ? Delete() : End(answer.status());
+                 });
+}
+
+void Sweep::Serve(const internal::v1::SweepCall& call,
+                  const RemoteReply& reply) {
+  ReadOwnCatalog(
+      /*whole=*/true,
+      [=, this](const absl::StatusOr<archive::Catalog>& catalog) {
+        if (!catalog.ok()) return reply(catalog.status());
+        const auto root = archive::PointName::Parse(call.root());
+        if (!root.has_value() ||
+            !catalog->PermitsRoot(*root, context_->image(),
+                                  context_->WallMs() - WindowMs()))
+          return reply(NotYet("the restore window still needs earlier points"));
+        LoadRule(call.root(), [=](const absl::StatusOr<Rule>& rule) {
+          if (!rule.ok()) return reply(rule.status());
+          for (const std::string& name : call.names()) {
+            if (!(*rule)->IsGarbage(name))
+              return reply(NotYet(name + " is still needed"));
+          }
+          reply(RemoteAnswer());
+        });
+      });
+}
+
+void Sweep::Delete() {
+  context_->archive().Mark(
+      archive::FloorName(*archive::StampOf(found_.root())),
+      [this](const absl::Status& marked) {
+        if (!marked.ok()) return End(marked);
+        ReadOwnCatalog(/*whole=*/false, [this](const auto& catalog) {
+          if (!catalog.ok()) return End(catalog.status());
+          const auto remove = [this](size_t i, const archive::Done& done) {
+            context_->archive().Delete(found_.names(static_cast<int>(i)), done);
+          };
+          archive::RunSteps(found_.names_size(), kDeletionsAtOnce, remove,
+                            std::bind_front(&Sweep::End, this));
+        });
+      });
+}
+
+void Sweep::End(const absl::Status& status) {
+  const size_t count = std::exchange(found_, {}).names_size();
+  LOG_IF(INFO, status.ok() && count > 0)
+      << "The sweep has deleted " << count << " objects from the store";
+  if (status.ok() && count == kNamesMax) return FindGarbage();
+  running_ = false;
+  ended_ = context_->Now();
+  failures_ = status.ok() ? 0 : failures_ + 1;
+  context_->Note(kSweepProblem, missing_ > 0 ? absl::OkStatus() : status);
+}
+
+}  // namespace barnabas::broker

@@ -1,0 +1,63 @@
+// Sweep: deletes the objects that no restore and no reader can need (O5).
+//
+// The keeper chooses a *root*, the newest complete point before the restore
+// window, and lists the store. A second broker confirms the root and each name
+// from its own metadata and clock (O4). The keeper then writes the floor,
+// checks the claim, and deletes. A restore writes its claim before it reads the
+// floor, so one of the two notices the other.
+//
+// The listing also finds missing objects. It runs on the loop of the context.
+#ifndef BARNABAS_BROKER_REMOTE_SWEEP_H_
+#define BARNABAS_BROKER_REMOTE_SWEEP_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "broker/remote/remote_context.h"
+
+namespace barnabas::broker {
+
+class Sweep {
+ public:
+  static constexpr absl::Duration kIntervalMax = absl::Hours(1);
+  // With more, the next sweep follows at once.
+  static constexpr size_t kNamesMax = 20'000;
+
+  Sweep(RemoteContext* context, std::function<void()> on_missing_bundle)
+      : context_(context), on_missing_bundle_(std::move(on_missing_bundle)) {}
+
+  // Begins a sweep if one is due.
+  void Tick(bool is_keeper);
+  void Serve(const internal::v1::SweepCall& call, const RemoteReply& reply);
+  // The objects of the newest point that the last sweep did not find.
+  int64_t missing() const { return missing_; }
+
+ private:
+  using Rule = std::shared_ptr<const archive::GarbageRule>;
+
+  int64_t WindowMs() const;
+  void ReadOwnCatalog(bool whole,
+                      const archive::Result<archive::Catalog>& done);
+  void LoadRule(const std::string& root, const archive::Result<Rule>& done);
+  void FindMissing(const std::string& point);
+  void FindGarbage();
+  void Confirm();
+  void Delete();
+  void End(const absl::Status& status);
+
+  RemoteContext* const context_;
+  const std::function<void()> on_missing_bundle_;
+
+  bool running_ = false;
+  absl::Duration ended_ = -absl::InfiniteDuration();
+  int failures_ = 0;
+  int64_t missing_ = 0;
+  // The root and the garbage of the running sweep.
+  internal::v1::SweepCall found_;
+};
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_REMOTE_SWEEP_H_

@@ -1,0 +1,95 @@
+#include "broker/service/remote_service.h"
+
+#include <atomic>
+#include <utility>
+
+#include "barnabas/v1/remote.grpc.pb.h"
+#include "broker/remote/remote_admin.h"
+#include "broker/requests/topic_lookup.h"
+#include "broker/service/grpc_call.h"
+#include "client/serving/access/guarded_services.h"
+#include "metadata/access/authorizer.h"
+#include "proto/types/error.h"
+
+namespace barnabas::broker {
+namespace {
+
+// A cancelled call does not wait for the store, so the broker can stop.
+class StoreCall final : public grpc::ServerUnaryReactor {
+ public:
+  // Whoever sets it ends the call.
+  const std::shared_ptr<std::atomic<bool>> ended =
+      std::make_shared<std::atomic<bool>>();
+
+  void OnCancel() override {
+    if (!ended->exchange(true)) Finish(grpc::Status::CANCELLED);
+  }
+  void OnDone() override { delete this; }
+};
+
+class RemoteService final : public v1::Remote::CallbackService {
+ public:
+  using Reactor = grpc::ServerUnaryReactor;
+  using Context = grpc::CallbackServerContext;
+
+  explicit RemoteService(const BrokerContext* context) : context_(context) {}
+
+  Reactor* DescribeRemote(Context* call, const v1::DescribeRemoteRequest*,
+                          v1::DescribeRemoteResponse* response) override {
+    return Begin(response, [this, call](RemoteAdmin* admin, const auto& done) {
+      admin->Describe([done, image = context_->table->image(),
+                       caller = rpc::CallerOf(*call)](
+                          absl::StatusOr<v1::DescribeRemoteResponse> all) {
+        for (const v1::RemoteTopic& each :
+             std::exchange(*all->mutable_topics(), {})) {
+          if (access::MaySee(image.rules(), caller, access::Topic(each.name())))
+            *all->add_topics() = each;
+        }
+        done(std::move(all));
+      });
+    });
+  }
+  Reactor* ListPoints(Context*, const v1::ListPointsRequest*,
+                      v1::ListPointsResponse* response) override {
+    return Begin(response, &RemoteAdmin::ListPoints);
+  }
+  Reactor* VerifyRemote(Context*, const v1::VerifyRemoteRequest*,
+                        v1::VerifyRemoteResponse* response) override {
+    return Begin(response, &RemoteAdmin::Verify);
+  }
+  Reactor* CheckRemote(Context*, const v1::CheckRemoteRequest*,
+                       v1::CheckRemoteResponse* response) override {
+    return Begin(response, &RemoteAdmin::Check);
+  }
+
+ private:
+  template <typename Response, typename Method>
+  Reactor* Begin(Response* response, Method method) {
+    auto* const reactor = new StoreCall();
+    const auto done = [ended = reactor->ended,
+                       finish = FinishWith(*context_, reactor, response)](
+                          absl::StatusOr<Response> result) {
+      if (!ended->exchange(true)) finish(std::move(result));
+    };
+    absl::Status ready = CheckStarted(context_->table->image());
+    RemoteAdmin* const admin = ready.ok() ? context_->remote() : nullptr;
+    if (admin != nullptr) {
+      std::invoke(method, admin, done);
+    } else {
+      ready.Update(MakeError(ErrorCode::kShuttingDown, "the broker is stopping",
+                             "call another broker"));
+      done(ready);
+    }
+    return reactor;
+  }
+
+  const BrokerContext* const context_;
+};
+
+}  // namespace
+
+std::unique_ptr<grpc::Service> MakeRemoteService(const BrokerContext* context) {
+  return std::make_unique<RemoteService>(context);
+}
+
+}  // namespace barnabas::broker

@@ -1,0 +1,20 @@
+// The gRPC service Remote. It passes calls to the RemoteAdmin.
+#ifndef BARNABAS_BROKER_SERVICE_REMOTE_SERVICE_H_
+#define BARNABAS_BROKER_SERVICE_REMOTE_SERVICE_H_
+
+#include <grpcpp/grpcpp.h>
+
+#include <memory>
+
+#include "broker/requests/broker_context.h"
+
+namespace barnabas::broker {
+
+inline constexpr char kRemoteService[] = "barnabas.v1.Remote";
+
+// `context` must outlive the service.
+std::unique_ptr<grpc::Service> MakeRemoteService(const BrokerContext* context);
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_SERVICE_REMOTE_SERVICE_H_
