@@ -22,6 +22,7 @@
 #include "tools/cli/queue/commands.h"
 #include "tools/cli/quorum/commands.h"
 #include "tools/cli/quota/commands.h"
+#include "tools/cli/remote/commands.h"
 #include "tools/cli/rpc/commands.h"
 #include "tools/cli/schema/commands.h"
 #include "tools/cli/security/commands.h"
@@ -37,17 +38,18 @@ Command RootCommand() {
   Command root{.name = "barnabas",
                .summary = "Event streaming over gRPC: the command line"};
   root.details = "Start with: barnabas dev start";
-  root.children = {DevCommands(),      ContextCommands(), TopicCommands(),
-                   ProduceCommand(),   ConsumeCommand(),  SqlCommand(),
-                   ViewCommands(),     ConsoleCommand(),  ConsoleQueryCommand(),
-                   GroupCommands(),    QueueCommands(),   TxnCommands(),
-                   ConfigCommands(),   BrokerCommands(),  PartitionCommands(),
-                   ClusterCommands(),  QuorumCommands(),  InspectCommands(),
-                   StorageCommands(),  SchemaCommands(),  MirrorCommands(),
-                   SecurityCommands(), QuotaCommands(),   BenchCommands(),
-                   HealthCommand(),    RpcCommand(),      CompletionCommand(),
-                   CompleteCommand(),  ManCommand(),      HelpCommand(),
-                   VersionCommand()};
+  root.children = {
+      DevCommands(),       ContextCommands(),  TopicCommands(),
+      ProduceCommand(),    ConsumeCommand(),   SqlCommand(),
+      ViewCommands(),      ConsoleCommand(),   ConsoleQueryCommand(),
+      GroupCommands(),     QueueCommands(),    TxnCommands(),
+      ConfigCommands(),    BrokerCommands(),   PartitionCommands(),
+      ClusterCommands(),   QuorumCommands(),   RemoteCommands(),
+      InspectCommands(),   StorageCommands(),  SchemaCommands(),
+      MirrorCommands(),    SecurityCommands(), QuotaCommands(),
+      BenchCommands(),     HealthCommand(),    RpcCommand(),
+      CompletionCommand(), CompleteCommand(),  ManCommand(),
+      HelpCommand(),       VersionCommand()};
   for (Command& unsupported : UnsupportedCommands()) {
     root.children.push_back(std::move(unsupported));
   }

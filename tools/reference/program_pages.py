@@ -84,6 +84,7 @@ def _scrape(barnabas: CommandLine, port_base: int) -> dict[str, str]:
     try:
         _add_issuer(barnabas)
         barnabas.run('produce', 'orders', feed='record\n')
+        barnabas.run('remote', 'check')
         barnabas.run('consume', 'orders', '-g', 'billing', '-n', '1')
         barnabas.run('queue', 'create', 'emails', '--topic', 'orders')
         barnabas.run('queue', 'work', 'emails', '-e', '--', 'true')
@@ -132,8 +133,8 @@ def metrics(barnabas: CommandLine, port_base: int) -> str:
     return blocks(
         '# Metrics',
         'Each node serves these on `/metrics` of its HTTP listener. The '
-        'metrics of a topic, a group, a queue, a mirror, a method, an issuer '
-        'or TLS appear when the node has one. '
+        'metrics of a topic, a group, a queue, a mirror, a method, an issuer, '
+        'an object store or TLS appear when the node has one. '
         ' [Monitoring](../monitoring.md) has alerts and dashboards.',
         '## Broker', _metrics_table(pages['broker']),
         '## Controller', _metrics_table(pages['controller']))

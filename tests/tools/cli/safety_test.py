@@ -15,6 +15,7 @@ CHANGES = {
     'broker decommission': '100', 'broker drain': '100',
     'broker undrain': '100', 'cluster features': 'upgrade metadata',
     'cluster confirm-loss': '--all',
+    'cluster restore': '--config data/broker-100/node.yaml',
     'config set': 'topic/t flush=os', 'config unset': 'topic/t retention.ms',
     'context create': 'other --use', 'context delete': 'dev',
     'context use': 'spare', 'dev purge': '', 'dev start': '--data elsewhere',

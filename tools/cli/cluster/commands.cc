@@ -1,3 +1,5 @@
+#include "tools/cli/quorum/commands.h"
+
 #include "tools/cli/cluster/commands.h"
 
 namespace barnabas::cli {
@@ -9,7 +11,8 @@ Command ClusterCommands() {
   cluster.details = "Example: barnabas cluster health";
   cluster.children = {ClusterInformation(), ClusterHealth(),
                       ClusterConfirmLoss(), ClusterFeatures(),
-                      ClusterId(),          ClusterBalance()};
+                      ClusterId(),          ClusterBalance(),
+                      ClusterRestore()};
   return cluster;
 }
 

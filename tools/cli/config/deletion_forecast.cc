@@ -174,7 +174,8 @@ absl::StatusOr<CleanupTally> TallyRecords(client::Admin& admin,
     const int64_t gap = gaps[index] < stored ? gaps[index] : 0;
     stored -= gap;
     const int64_t by_age = std::max<int64_t>(expired[index] - gap, 0);
-    const int64_t size = offsets.size_bytes();
+    // Records may be in both tiers, so the size is an upper limit.
+    const int64_t size = offsets.size_bytes() + offsets.remote_bytes();
     const int64_t surplus = size - std::min(size, limits.bytes.value_or(size));
     const double share = static_cast<double>(surplus) /
                          static_cast<double>(std::max<int64_t>(size, 1));

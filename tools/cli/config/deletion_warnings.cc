@@ -2,12 +2,19 @@
 
 #include <algorithm>
 
+#include "absl/strings/match.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/connect.h"
+#include "tools/cli/remote/commands.h"
 
 namespace barnabas::cli {
 
 absl::Status DeletionWarnings::Forecast(const v1::AlterConfig& change) {
+  for (const auto& each : change.settings()) {
+    if (each.key() == "remote.storage.enable" &&
+        absl::EqualsIgnoreCase(each.value(), "true"))
+      tiered_.insert(change.scope().name());
+  }
   if (!MayDeleteRecords(change)) return absl::OkStatus();
   const env::Clock& clock = session_.clock();
   if (admin_ == nullptr) {
@@ -24,6 +31,8 @@ absl::Status DeletionWarnings::Forecast(const v1::AlterConfig& change) {
 }
 
 Tree DeletionWarnings::Report(const std::string& name) {
+  if (tiered_.contains(name) && !session_.dry_run())
+    NameEvictingTopics(session_, name);
   const auto found = forecasts_.find(name);
   if (found == forecasts_.end()) return Tree::List();
   for (const DeletionForecast& forecast : found->second) {

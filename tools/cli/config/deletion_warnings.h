@@ -8,6 +8,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -38,6 +39,8 @@ class DeletionWarnings {
   std::shared_ptr<client::Admin> admin_;
   absl::Duration deadline_;
   std::map<std::string, std::vector<DeletionForecast>> forecasts_;
+  // The scopes for which tiering is being enabled.
+  std::set<std::string> tiered_;
 };
 
 }  // namespace barnabas::cli

@@ -101,6 +101,11 @@ std::string NodeFileText(const DevCluster& cluster, const DevNode& node) {
     absl::StrAppend(&text, "tls: {folder: ",
                     JsonQuoted(CertificateFolder(cluster, node)), "}\n");
   }
+  // The replicas are on the same disk as the folder.
+  if (!node.controller && cluster.remote)
+    absl::StrAppend(&text,
+                    "remote: {url: ", JsonQuoted(cluster.data + "/remote"),
+                    ", durable: true}\n");
   // With --tls alone, every client needs a certificate.
   if (!node.controller && cluster.access && (cluster.secure || !cluster.tls)) {
     absl::StrAppend(&text, "authentication: {passwords: true",

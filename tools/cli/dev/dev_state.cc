@@ -207,6 +207,7 @@ absl::StatusOr<std::optional<DevCluster>> LoadCluster(const std::string& data) {
   cluster.secure = cluster.tls && TextOf(*tree, "secure") == "true";
   cluster.access = TextOf(*tree, "access") == "true";
   cluster.schemas = TextOf(*tree, "schemas") == "true";
+  cluster.remote = TextOf(*tree, "remote") == "true";
   cluster.chosen_kafka_port =
       static_cast<int32_t>(NumberOf(*tree, "kafkaPort"));
   bool is_copy = false;
@@ -267,6 +268,7 @@ absl::Status SaveCluster(const DevCluster& cluster) {
       .Add("secure", Tree::Bool(cluster.secure))
       .Add("access", Tree::Bool(cluster.access))
       .Add("schemas", Tree::Bool(cluster.schemas))
+      .Add("remote", Tree::Bool(cluster.remote))
       .Add("kafkaPort", Tree::Number(cluster.chosen_kafka_port))
       .Add("nodes", std::move(nodes));
   if (cluster.foreground) {

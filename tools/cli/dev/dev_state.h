@@ -94,6 +94,8 @@ struct DevCluster {
   bool kafka = false;
   // The same for the REST API of the schema registry.
   bool schemas = false;
+  // The same for the shared object store.
+  bool remote = false;
   // The first broker's Kafka port if the user has chosen it, or else 0.
   int32_t chosen_kafka_port = 0;
   // Whether `dev run` started the cluster last.

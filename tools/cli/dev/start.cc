@@ -77,6 +77,8 @@ DevCluster NewCluster(const std::string& data, const StartFlags& flags) {
                   image::kKafkaLevel;
   cluster.schemas = flags.metadata_level.value_or(image::kReleasedLevel) >=
                     image::kSchemasLevel;
+  cluster.remote = flags.metadata_level.value_or(image::kReleasedLevel) >=
+                   image::kRemoteLevel;
   cluster.access = flags.metadata_level.value_or(image::kReleasedLevel) >=
                    image::kAccessLevel;
   for (int64_t i = 0; i < flags.brokers.value_or(1); ++i) {
@@ -300,7 +302,8 @@ absl::Status AwaitNodes(Session& session, const DevCluster& cluster,
 
 // Starts the stopped nodes and waits for all. After a process may have been
 // started, the state is saved in any case, so that `dev stop` finds it.
-absl::Status StartNodes(Session& session, DevCluster* cluster) {
+absl::Status StartNodes(Session& session, DevCluster* cluster,
+                        bool waits = true) {
   RETURN_IF_ERROR(AssignKafkaPorts(session, cluster));
   for (const DevNode& node : cluster->nodes) {
     RETURN_IF_ERROR(CheckNode(session, *cluster, node));
@@ -321,6 +324,7 @@ absl::Status StartNodes(Session& session, DevCluster* cluster) {
       RETURN_IF_ERROR(SaveCluster(*cluster));
       RETURN_IF_ERROR(started);
     }
+    if (!waits) continue;
     if (overlaps && controllers) {
       for (const DevNode& node : cluster->nodes) {
         if (node.controller) {
@@ -395,21 +399,46 @@ absl::Status AddBrokerFeatures(Session& session, int32_t level, bool in_use,
   const bool had_access =
       std::exchange(cluster->access, level >= image::kAccessLevel);
   const bool schemas = level >= image::kSchemasLevel;
-  if (cluster->kafka && cluster->access == had_access && !schemas)
+  const bool remote = level >= image::kRemoteLevel;
+  if (cluster->kafka && cluster->access == had_access &&
+      cluster->schemas == schemas && !remote)
     return absl::OkStatus();
   if (in_use) {
     session.PrintLine(absl::StrCat(
         "  no ",
-        !cluster->kafka ? "Kafka listener"
-        : had_access    ? "REST API for schemas"
-                        : "passwords",
+        !cluster->kafka                  ? "Kafka listener"
+        : had_access && cluster->schemas ? "shared object store"
+        : had_access                     ? "REST API for schemas"
+                                         : "passwords",
         " until the brokers restart: barnabas dev stop; barnabas dev start"));
     return SaveCluster(*cluster);
   }
   RETURN_IF_ERROR(EndNodes(session, cluster, /*controllers=*/false));
   cluster->kafka = true;
   cluster->schemas = schemas;
+  cluster->remote = remote;
   return StartNodes(session, cluster);
+}
+
+absl::Status StartForRestore(Session& session, DevCluster* cluster) {
+  ASSIGN_OR_RETURN(const std::optional<DevCluster> saved,
+                   LoadCluster(cluster->data));
+  if (!saved.has_value())
+    return UsageError(
+        cluster->data + " has no local cluster whose nodes could be restored",
+        "name its folder with --data");
+  std::string file;
+  for (DevNode node : saved->nodes) {
+    // An empty controller is then no voter.
+    node.directory_id.clear();
+    RETURN_IF_ERROR(PrepareNode(*cluster, node));
+    if (!node.controller && file.empty())
+      file = cluster->Folder(node) + "/node.yaml";
+  }
+  RETURN_IF_ERROR(StartNodes(session, cluster, /*waits=*/false));
+  session.PrintLine("empty nodes wait for: barnabas cluster restore --config " +
+                    file);
+  return absl::OkStatus();
 }
 
 absl::Status RunStart(Session& session, const StartFlags& flags) {
@@ -422,6 +451,7 @@ absl::Status RunStart(Session& session, const StartFlags& flags) {
     session.PrintDone("would start the cluster in " + cluster.data);
     return absl::OkStatus();
   }
+  if (flags.for_restore) return StartForRestore(session, &cluster);
   RETURN_IF_ERROR(StartCluster(session, &cluster));
   Announce(session, cluster, session.clock().Monotonic() - begin);
   if (cluster.secure)
@@ -483,7 +513,7 @@ absl::Status StartCluster(Session& session, DevCluster* cluster) {
   const bool in_use = HasRunningBroker(*cluster);
   RETURN_IF_ERROR(StartNodes(session, cluster));
   ASSIGN_OR_RETURN(const int32_t level, RaiseFeatures(session, *cluster));
-  if (cluster->kafka && cluster->access && cluster->schemas)
+  if (cluster->kafka && cluster->access && cluster->schemas && cluster->remote)
     return absl::OkStatus();
   return AddBrokerFeatures(session, level, in_use, cluster);
 }
@@ -558,6 +588,11 @@ Command DevStart() {
   command.details = "Example: barnabas dev start --controllers 3 --brokers 3";
   command.writes = Writes{.dry_run = true};
   command.flags = StartFlagTable(flags.get());
+  command.flags.push_back(
+      {.names = "--for-restore",
+       .help = "Nodes whose data was deleted begin no new cluster, and wait "
+               "for barnabas cluster restore.",
+       .set = SetSwitch(&flags->for_restore)});
   command.run = [flags](Session& session) { return RunStart(session, *flags); };
   return command;
 }

@@ -31,6 +31,7 @@ struct StartFlags {
   bool tls = false;
   bool no_tls = false;
   bool secure = false;
+  bool for_restore = false;
 };
 
 // `flags` must outlive the result.

@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/object/object_store.h"
 #include "tools/cli/context/context_store.h"
 #include "tools/cli/dev/commands.h"
 #include "tools/cli/dev/dev_certificates.h"
@@ -173,11 +174,20 @@ absl::Status RunPurge(Session& session, const std::string& data_flag) {
     RETURN_IF_ERROR(DeleteNode(*cluster, node));
   }
   RETURN_IF_ERROR(DeleteCertificates(*cluster));
+  std::error_code error;
+  // A folder of that name may also be the user's own.
+  if (const std::filesystem::path store = data + "/remote";
+      std::filesystem::exists(store / object::kIdentityName, error))
+    std::filesystem::remove_all(store, error);
+  if (error)
+    return MakeError(
+        ErrorCode::kDirectoryUnusable,
+        absl::StrCat(data, "/remote cannot be deleted: ", error.message()),
+        "check its owner and permissions");
   // Last, so that a failed purge can be repeated.
   RETURN_IF_ERROR(DeleteCluster(*cluster));
   ASSIGN_OR_RETURN(const std::string last, LastStarted(environment));
   if (last == data) RETURN_IF_ERROR(ForgetLastStarted(environment));
-  std::error_code error;
   session.PrintLine(
       std::filesystem::exists(data, error)
           ? absl::StrCat(

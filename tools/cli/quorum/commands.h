@@ -15,6 +15,8 @@ Command QuorumBegin();
 Command QuorumAdd();
 Command QuorumReplace();
 Command QuorumRecover();
+// It replaces `quorum begin`, but is a subcommand of "cluster".
+Command ClusterRestore();
 Command QuorumRemove();
 Command QuorumTransferLeader();
 

@@ -9,10 +9,13 @@
 #include "barnabas/v1/quorum_admin.grpc.pb.h"
 #include "client/credentials.h"
 #include "client/rpc/unary_call.h"
+#include "metadata/image/features.h"
+#include "metadata/image/recovery.h"
 #include "metadata/image/snapshot_bytes.h"
 #include "proto/types/error.h"
 #include "proto/types/host_port.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/random.h"
 #include "tools/cli/frame/exit_code.h"
 
 namespace barnabas::cli {
@@ -221,6 +224,43 @@ absl::StatusOr<image::ClusterImage> MetadataSurvey::FetchImage(
     more = answer->more();
   }
   return image::ReadSnapshot(bytes);
+}
+
+absl::Status InstallImage(rpc::ChannelPool& channels, absl::Duration timeout,
+                          const image::ClusterImage& recovered,
+                          const std::vector<image::VoterState>& voters) {
+  internal::v1::InstallMetadataRequest request;
+  request.set_transfer_id(env::RandomSeed());
+  const std::string bytes = image::SnapshotBytes(recovered);
+  // Controllers of earlier levels may not know pieces.
+  const size_t piece =
+      image::LevelOf(recovered, image::kMetadataFeature) < image::kSchemasLevel
+          ? bytes.size()
+          : image::kRecoveryPieceBytes;
+  // In the order of the ids, so that the first controller decides between
+  // concurrent runs.
+  for (const image::VoterState& voter : voters) {
+    internal::v1::Recovery::Stub stub(
+        channels.Get(JoinHostPort(voter.host, voter.port)));
+    absl::Status installed;
+    for (size_t at = 0; at < bytes.size() && installed.ok(); at += piece) {
+      request.set_snapshot(bytes.substr(at, piece));
+      request.set_snapshot_offset(at);
+      request.set_more(at + piece < bytes.size());
+      installed = rpc::CallAndWait<internal::v1::InstallMetadataResponse>(
+                      {.timeout = timeout}, request,
+                      [&](auto... arguments) {
+                        return stub.InstallMetadata(arguments...);
+                      })
+                      .status();
+    }
+    if (installed.ok()) continue;
+    return WithPrefix(
+        installed,
+        absl::StrCat("the recovery has stopped at controller ",
+                     voter.id.value(), ", and the command can be repeated"));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace barnabas::cli

@@ -67,6 +67,11 @@ class MetadataSurvey {
   std::map<std::string, absl::StatusOr<int32_t>> asked_;
 };
 
+// Has these voters of a recovered image store it and start again with it.
+absl::Status InstallImage(rpc::ChannelPool& channels, absl::Duration timeout,
+                          const image::ClusterImage& recovered,
+                          const std::vector<image::VoterState>& voters);
+
 }  // namespace barnabas::cli
 
 #endif  // BARNABAS_TOOLS_CLI_QUORUM_METADATA_SURVEY_H_

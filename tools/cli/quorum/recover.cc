@@ -95,7 +95,7 @@ class QuorumRecovery {
   // What may be lost, and what remains to do.
   std::vector<std::string> Warnings() const;
   absl::Status Print();
-  absl::Status Install(const image::ClusterImage& recovered);
+
   absl::Status AwaitLeader(LogIndex version);
   // Names the brokers that have answered and do not follow the new quorum.
   void AwaitBrokers(LogIndex version);
@@ -445,41 +445,6 @@ absl::Status QuorumRecovery::Print() {
   return absl::OkStatus();
 }
 
-absl::Status QuorumRecovery::Install(const image::ClusterImage& recovered) {
-  internal::v1::InstallMetadataRequest request;
-  request.set_transfer_id(inputs_.span_id);
-  const std::string bytes = image::SnapshotBytes(recovered);
-  // Controllers of earlier levels may not know pieces.
-  const size_t piece =
-      image::LevelOf(recovered, image::kMetadataFeature) < image::kSchemasLevel
-          ? bytes.size()
-          : image::kRecoveryPieceBytes;
-  // In the order of the ids, so that the first controller decides between
-  // concurrent runs.
-  for (const image::VoterState& voter : recovered.voters()) {
-    internal::v1::Recovery::Stub stub(
-        channels_->Get(JoinHostPort(voter.host, voter.port)));
-    absl::Status installed;
-    for (size_t at = 0; at < bytes.size() && installed.ok(); at += piece) {
-      request.set_snapshot(bytes.substr(at, piece));
-      request.set_snapshot_offset(at);
-      request.set_more(at + piece < bytes.size());
-      installed = rpc::CallAndWait<internal::v1::InstallMetadataResponse>(
-                      {.timeout = access_.options.request_timeout}, request,
-                      [&](auto... arguments) {
-                        return stub.InstallMetadata(arguments...);
-                      })
-                      .status();
-    }
-    if (installed.ok()) continue;
-    return WithPrefix(
-        installed,
-        absl::StrCat("the recovery has stopped at controller ",
-                     voter.id.value(), ", and the command can be repeated"));
-  }
-  return absl::OkStatus();
-}
-
 absl::Status QuorumRecovery::AwaitLeader(LogIndex version) {
   const absl::Duration until =
       session_.clock().Monotonic() +
@@ -551,7 +516,8 @@ absl::Status QuorumRecovery::Run() {
   }
   RETURN_IF_ERROR(session_.Confirm(absl::StrCat(
       "Replace the metadata of ", voters, " with that of node ", source, "?")));
-  RETURN_IF_ERROR(Install(recovered));
+  RETURN_IF_ERROR(InstallImage(*channels_, access_.options.request_timeout,
+                               recovered, recovered.voters()));
   RETURN_IF_ERROR(AwaitLeader(recovered.version()));
   AwaitBrokers(recovered.version());
   session_.PrintLine(absl::StrCat(

@@ -15,6 +15,7 @@
 #include "barnabas/v1/producer.grpc.pb.h"
 #include "barnabas/v1/queues.grpc.pb.h"
 #include "barnabas/v1/quorum_admin.grpc.pb.h"
+#include "barnabas/v1/remote.grpc.pb.h"
 #include "barnabas/v1/schemas.grpc.pb.h"
 #include "barnabas/v1/security.grpc.pb.h"
 #include "barnabas/v1/topic_admin.grpc.pb.h"
@@ -40,7 +41,8 @@ std::vector<const MethodDescriptor*> Gather() {
         v1::ClusterAdmin::service_full_name(),
         v1::QuorumAdmin::service_full_name(), v1::Producer::service_full_name(),
         v1::Consumer::service_full_name(), v1::Groups::service_full_name(),
-        v1::Queues::service_full_name(), v1::Transactions::service_full_name(),
+        v1::Queues::service_full_name(), v1::Remote::service_full_name(),
+        v1::Transactions::service_full_name(),
         v1::NodeAdmin::service_full_name(), v1::Security::service_full_name(),
         v1::Schemas::service_full_name(), v1::Mirrors::service_full_name(),
         grpc::health::v1::Health::service_full_name()}) {

@@ -1,5 +1,6 @@
 #include "tools/cli/topic/partition_table.h"
 
+#include <algorithm>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -34,6 +35,13 @@ Table PartitionTable(const v1::DescribeTopicResponse& topic,
                {"DIR", false, true},
                {"OUT-OF-SYNC", false, true}},
               {}};
+  const bool tiered =
+      std::any_of(topic.partitions().begin(), topic.partitions().end(),
+                  [](const auto& each) { return each.has_remote_end(); });
+  if (tiered)
+    table.columns.insert(
+        table.columns.end(),
+        {{"LOCAL-START", true}, {"REMOTE-END", true}, {"REMOTE-SIZE", true}});
   if (!followers.empty()) table.columns.push_back({"FOLLOWERS"});
   for (const v1::PartitionDetail& detail : topic.partitions()) {
     const v1::PartitionInfo& partition = detail.partition();
@@ -48,12 +56,20 @@ Table PartitionTable(const v1::DescribeTopicResponse& topic,
          offset(detail.has_log_start(), detail.log_start()),
          offset(detail.has_high_watermark(), detail.high_watermark()),
          detail.has_size_bytes() ? ByteText(detail.size_bytes()) : "",
-         // Without transactions, the last stable offset equals the high
-         // watermark.
-         offset(detail.has_high_watermark(), detail.high_watermark()),
+         // Brokers without transactions report no last stable offset.
+         offset(detail.has_high_watermark(), detail.has_last_stable_offset()
+                                                 ? detail.last_stable_offset()
+                                                 : detail.high_watermark()),
          absl::StrJoin(partition.offline_replicas(), ","),
          absl::StrCat(topic.id(), "-", partition.partition()),
          absl::StrJoin(OutOfSync(partition), ",")});
+    if (tiered) {
+      const bool known = detail.has_remote_end();
+      table.rows.back().insert(table.rows.back().end(),
+                               {offset(known, detail.local_start()),
+                                offset(known, detail.remote_end()),
+                                known ? ByteText(detail.remote_bytes()) : ""});
+    }
     if (followers.empty()) continue;
     const auto found = followers.find(partition.partition());
     table.rows.back().push_back(

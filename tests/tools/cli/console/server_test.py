@@ -15,7 +15,8 @@ READS = {'CheckAccess', 'CheckHealth', 'DescribeAccess', 'DescribeCluster',
          'DescribeConfig', 'DescribeGroup', 'DescribeTopic', 'GetSchema',
          'GetSchemaSettings', 'ListGroups', 'ListSchemas', 'ListTopics',
          'ListTransactions', 'WhoAmI', 'deletions', 'records', 'session', 'sql',
-         'DescribeMirrors', 'DescribeQueue', 'ListQueues', 'DescribeBalance'}
+         'DescribeMirrors', 'DescribeQueue', 'ListQueues', 'DescribeBalance',
+         'DescribeRemote'}
 ENDLESS = 'WITH r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r) '
 
 

@@ -1,6 +1,7 @@
 // Starts the page: the login, the navigation, and the screen of the address.
 import {access} from './access.js';
 import {call, mode, session} from './api.js';
+import {backup} from './backup.js';
 import {balance} from './balance.js';
 import {el, escaped} from './dom.js';
 import {address} from './format.js';
@@ -30,6 +31,7 @@ const SECTIONS = [
   {title: 'SQL', screens: {sql}, icon: 'M2 4h20v16H2zM6 9l4 3-4 3M13 15h5'},
   {title: 'Transactions', screens: {transactions}, icon: 'M3 8h17l-4-4M21 16H4l4 4'},
   {title: 'Balance', screens: {balance}, icon: 'M12 3v18M7 21h10M5 6h14M5 6l-3 8h6zM19 6l-3 8h6z'},
+  {title: 'Backup', screens: {backup}, icon: 'M3 4h18v5H3zM5 9v11h14V9M10 13h4'},
   {title: 'Cluster settings', screens: {settings}, icon: 'M3 6h18M3 12h18M3 18h18M8 3v6M16 9v6M10 15v6'},
   {title: 'Access', screens: {access}, icon: 'M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4M12 15v2'},
   MIRRORS,

@@ -14,6 +14,13 @@ import {Table, numbers} from './table.js';
 import {addPartitions, deleteTopic} from './topic_changes.js';
 import {badge, banner, button, card, command, heading, link, poll, slot, stats} from './widgets.js';
 
+const tierTable = () => new Table([
+  numbers('Partition', each => each.partition.partition, String),
+  numbers('First offset on disk', each => each.localStart),
+  numbers('Uploaded up to', each => each.remoteEnd),
+  numbers('Size in the store', each => each.remoteBytes, size),
+], '');
+
 const partitionTable = () => new Table([
   numbers('Partition', each => each.partition.partition, String),
   {name: 'Leader', show: each => each.partition.leader ?? badge('none', 'bad')},
@@ -38,6 +45,8 @@ export function topic(route, signal) {
   const {topic: name = '', tab = 'records'} = route;
   const [totals, rates, table, chart] = [slot(), new Rates(), partitionTable(), new Chart('Records per second')];
   const produceButton = changeButton('Produce', () => produce(route), 'primary');
+  const tiers = tierTable();
+  const tiersCard = el('div', {hidden: true}, card('Object store', tiers.node));
   const errors = poll(signal, async () => {
     const {partitions, replicationFactor, mirror} = await describeTopic(name, signal);
     if (produceButton) produceButton.hidden = Boolean(mirror);
@@ -45,15 +54,20 @@ export function topic(route, signal) {
     const known = !ends.includes(undefined);
     chart.add(rates.note(name, ends));
     if (tab === 'partitions') table.set(partitions);
+    const tiered = partitions.filter(each => each.remoteEnd);
+    tiersCard.hidden = !tiered.length;
+    if (tab === 'partitions' && tiered.length) tiers.set(tiered);
     update(totals, mirror && readOnlyNote(mirror), stats({
       // Compaction and the markers of transactions leave offsets without records.
       'Records, at most': count(known ? sum(ends) - sum(partitions.map(each => each.logStart)) : undefined),
       'Size': size(known ? sum(partitions.map(each => each.sizeBytes)) : undefined),
+      ...tiered.length ? {'In the store': size(sum(tiered.map(each => each.remoteBytes)))} : {},
       'Records/s': count(rates.of(name)), 'Partitions': count(partitions.length), 'Replicas': replicationFactor,
     }));
-  }, () => [totals, table.node].forEach(each => update(each)));
+  }, () => [totals, table.node, tiers.node].forEach(each => update(each)));
   /** @type {import('./widgets.js').Screen} */
-  const partitions = () => [chart.node, card('', table.node), command(cli('topic describe', [name], {'-p': true}))];
+  const partitions = () =>
+    [chart.node, card('', table.node), tiersCard, command(cli('topic describe', [name], {'-p': true}))];
   const tabs = new Map(Object.entries({records, partitions, settings, groups: groupList, schemas: subjectList}));
   return [
     heading([link({view: 'topics'}, 'Topics'), name],
