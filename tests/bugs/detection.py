@@ -27,6 +27,7 @@ _SIMULATORS = {
     'quorum': ['raft', 'controllers'],
     'remote': ['remote'],
     'replication': ['replication'],
+    'tiered': ['tiered'],
     'transactions': ['transactions'],
     'wrong_state': ['replication'],
 }

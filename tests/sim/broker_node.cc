@@ -20,10 +20,12 @@
 #include "broker/partition/high_watermark_file.h"
 #include "broker/partition/replication_metrics.h"
 #include "broker/partition/settings_source.h"
+#include "broker/remote/remote_agent.h"
 #include "broker/replication/catch_up_limit.h"
 #include "broker/replication/isr_reporter.h"
 #include "broker/replication/leader_links.h"
 #include "broker/requests/buffer_pool.h"
+#include "broker/requests/partition_trim.h"
 #include "proto/types/error.h"
 #include "storage/env/metrics.h"
 #include "storage/log/checkpoint_file.h"
@@ -31,6 +33,7 @@
 #include "storage/log/identity.h"
 #include "storage/log/log_directory.h"
 #include "tests/sim/sim_peer_calls.h"
+#include "tests/sim/store_connection.h"
 #include "tests/support/sim_event_loop.h"
 
 namespace barnabas::sim {
@@ -74,6 +77,16 @@ struct BrokerNode::Queues {
   const broker::BrokerContext context;
   broker::QueueDispatcher dispatcher;
   broker::QueueRouter router{&dispatcher};
+};
+
+// What RemotePlane has.
+struct BrokerNode::Remote {
+  explicit Remote(Life& life);
+
+  env::CorrectedClock clock;
+  const std::shared_ptr<support::SimEventLoop> loop;
+  StoreConnection store;
+  std::optional<broker::RemoteAgent> agent;
 };
 
 // One run of the process. It does what Membership, BrokerProcess and DataPlane
@@ -121,6 +134,7 @@ struct BrokerNode::Life final : SimMembership::Owner {
   broker::BatchCache cache{{.bytes_max = 2 * kKiB, .batch_bytes_min = 80}};
   broker::PartitionTable table;
   broker::HeartbeatExchange exchange;
+  std::unique_ptr<Remote> remote;
   SimPeerCalls peers;
   broker::Coordinator coordinator;
   std::unique_ptr<Queues> queues;
@@ -153,6 +167,35 @@ BrokerNode::Queues::Queues(Life& life)
               .data_dir = kDirectory},
       dispatcher(&context, life.coordinator.peers(), &life.registry,
                  *life.world.queue_limits) {}
+
+BrokerNode::Remote::Remote(Life& life)
+    : clock(life.clock.get()),
+      loop(std::make_shared<support::SimEventLoop>(life.world.scheduler)),
+      store(life.world.store) {
+  loop->SetClock(&clock);
+  agent.emplace(broker::RemoteDeps{
+      .self = life.node->id_,
+      .loop = loop,
+      .workers = &life.workers,
+      .store = &store,
+      .url = "simulated",
+      .table = &life.table,
+      .reporter = &life.reporter,
+      .peers = life.coordinator.peers(),
+      .pause = std::bind_front(&broker::Coordinator::PauseTransactions,
+                               &life.coordinator),
+      .saved = [&life] { return life.table.image(); },
+      .clock = &life.clock_watch,
+      .files = life.node->files_.get(),
+      .data_dir = kDirectory,
+      .registry = &life.registry,
+      .seed = life.world.scheduler->Draw(),
+      .sizes = {
+          .chunk_bytes = 4 * kKiB, .block_bytes = 512, .page_chunks = 3}});
+  life.coordinator.peers()->SetServer(
+      broker::SubjectCall::SUBJECT_REMOTE,
+      std::bind_front(&broker::RemoteAgent::Serve, &*agent));
+}
 
 BrokerNode::Life::Life(BrokerNode* its_node,
                        std::unique_ptr<env::CorrectedClock> its_clock,
@@ -246,6 +289,7 @@ BrokerNode::Life::Life(BrokerNode* its_node,
     reading->SetClock(clock.get());
     queues = std::make_unique<Queues>(*this);
   }
+  if (world.store != nullptr) remote = std::make_unique<Remote>(*this);
   SimMembership::Deps deps = world.membership;
   deps.loop = loop.get();
   membership = std::make_shared<SimMembership>(
@@ -486,6 +530,10 @@ void BrokerNode::End(bool silently) {
   life_->groups.Stop();
   life_->table_worker.Stop();
   if (life_->reading != nullptr) life_->reading->Stop();
+  if (life_->remote != nullptr) {
+    life_->remote->loop->Stop();
+    life_->remote->store.Close();
+  }
   world_.streams->Remove(id_, silently);
   life_.reset();
 }
@@ -598,6 +646,19 @@ void BrokerNode::SetClockAhead(absl::Duration ahead) {
   machine_clock_.SetAheadMs(-absl::ToInt64Milliseconds(ahead));
 }
 
+void BrokerNode::SetRemoteClockAhead(absl::Duration ahead) {
+  life_->remote->clock.SetAheadMs(-absl::ToInt64Milliseconds(ahead));
+}
+
+std::string BrokerNode::RemoteProblems() {
+  internal::v1::BrokerFaults faults;
+  life_->remote->agent->AddFindings(&faults);
+  std::string text;
+  for (const auto& each : faults.findings())
+    absl::StrAppend(&text, "\n  broker ", id_.value(), ": ", each.message());
+  return text;
+}
+
 void BrokerNode::SetStalled(bool stalled) {
   if (!up() || stalled == life_->stalled_since.has_value()) return;
   life_->workers.SetStalled(stalled);
@@ -674,6 +735,14 @@ void BrokerNode::Trim(const TopicPartition& key, Offset offset,
                              " to ", offset.value(), ": ", result.ToString()));
     done(result);
   };
+  if (world_.store != nullptr) {
+    const auto call = std::make_shared<
+        std::pair<v1::TrimTopicRequest, v1::TrimmedPartition>>();
+    call->first.mutable_to()->set_offset(offset.value());
+    return broker::TrimPartition(
+        partition, call->first, &call->second,
+        [call, done](const absl::Status& result) { done(result); });
+  }
   partition->loop()->PostAlways([partition, offset, done = std::move(done)] {
     const auto now = partition->Serve(std::nullopt);
     if (!now.ok() || offset > now->high_watermark) return;

@@ -28,6 +28,7 @@
 #include "proto/types/uuid.h"
 #include "storage/env/corrected_clock.h"
 #include "storage/log/log_directory.h"
+#include "storage/object/object_store.h"
 #include "tests/sim/controller_node.h"
 #include "tests/sim/sim_follow_streams.h"
 #include "tests/sim/sim_links.h"
@@ -68,6 +69,8 @@ struct BrokerWorld {
   bool has_sound_files = false;
   // Brokers run queues only if it is set.
   std::optional<broker::QueueLimits> queue_limits;
+  // Null in runs without tiered topics.
+  object::ObjectStore* store = nullptr;
   // Called with a description of each event.
   std::function<void(const std::string&)> note = [](const std::string&) {};
 };
@@ -135,6 +138,10 @@ class BrokerNode {
   // These two also need BrokerWorld::queue_limits.
   broker::QueueRouter& queues();
   broker::QueueDispatcher& dispatcher();
+  // These two also need BrokerWorld::store. No comparison of clocks notices
+  // this error.
+  void SetRemoteClockAhead(absl::Duration ahead);
+  std::string RemoteProblems();
   // Returns null if the broker does not have the partition.
   std::shared_ptr<broker::Partition> Find(const TopicPartition& key);
   const image::ClusterImage& image() const;
@@ -155,6 +162,7 @@ class BrokerNode {
  private:
   struct Life;
   struct Queues;
+  struct Remote;
 
   void End(bool silently);
   log::LogDirectory::Options OptionsOn(env::FileSystem* files,

@@ -33,7 +33,7 @@ constexpr std::string_view kUsage =
     "usage: campaign test|soak|find SIMULATOR FIRST COUNT [EVENTS]\n"
     "       campaign fingerprints COUNT\n"
     "SIMULATOR is raft, controllers, replication, groups, transactions, "
-    "queues, mirror, balance or remote.\n";
+    "queues, mirror, balance, remote or tiered.\n";
 
 constexpr uint64_t kSeedsPerSummary = 500;
 
@@ -191,6 +191,7 @@ constexpr Simulator kSimulators[] = {
     {"mirror", Campaign<MirrorCluster>::Run},
     {"balance", Campaign<BalanceCluster>::Run},
     {"remote", Campaign<RemoteCluster>::Run},
+    {"tiered", Campaign<TieredCluster>::Run},
 };
 
 int Run(const std::vector<std::string>& words) {

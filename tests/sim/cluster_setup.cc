@@ -305,8 +305,8 @@ void ReplicatedCluster::MakeProducers() {
     options.acks = acks;
     options.keys = partition.compacted ? 5 : 0;
     // With fewer records, the same number of events covers a longer time.
-    options.pause_max =
-        absl::Milliseconds(10 + Draw(100)) * (has_wrong_state_ ? 6 : 1);
+    options.pause_max = absl::Milliseconds(10 + Draw(100)) *
+                        (has_wrong_state_ || tiered_ != nullptr ? 6 : 1);
     options.delivery_timeout = absl::Seconds(1 + Draw(12));
     producers_.push_back(std::make_unique<SimProducer>(options, deps));
     producers_.back()->Start();

@@ -25,18 +25,27 @@ void ReplicationChecker::CheckReplicas(const Tracked& tracked,
   const auto leader = LogOf(state.leader, tracked);
   if (leader == nullptr) return Break("P16", tracked, "it has no leader");
   const log::PartitionLog::Facts facts = leader->facts();
+  const Offset remote_end(image_.RemoteOf(tracked.about.key).end());
   // A compacted log may begin where its first remaining batch does.
-  if (facts.log_start > tracked.trim_requested && !tracked.about.compacted) {
+  if (facts.log_start > std::max(tracked.trim_requested, remote_end) &&
+      !tracked.about.compacted) {
     Break("P13", tracked,
           absl::StrCat("the log starts at ", facts.log_start.value(),
                        ", but it was only trimmed to ",
                        tracked.trim_requested.value()));
   }
-  const std::optional<Records> records =
+  std::optional<Records> records =
       ReadLog(*leader, facts.log_start, facts.log_end, tracked);
   if (!records.has_value()) return;
+  Offset start = facts.log_start;
+  // The TieredChecker compares the store with the committed records.
+  if (remote_end > Offset(0) && tracked.trim_requested < start) {
+    records->insert(tracked.committed.lower_bound(tracked.trim_requested),
+                    tracked.committed.lower_bound(start));
+    start = tracked.trim_requested;
+  }
   if (!tracked.about.internal) {
-    CheckOutcomes(tracked, *records, facts.log_start, past.planned_only);
+    CheckOutcomes(tracked, *records, start, past.planned_only);
     CheckOrder(tracked, *records);
   }
   for (const BrokerId id : state.replicas) {

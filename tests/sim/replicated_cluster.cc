@@ -10,6 +10,7 @@
 #include "proto/types/offsets_topic.h"
 #include "tests/sim/group_workload.h"
 #include "tests/sim/queue_workload.h"
+#include "tests/sim/tiered_workload.h"
 #include "tests/sim/transaction_workload.h"
 
 namespace barnabas::sim {
@@ -90,6 +91,7 @@ void ReplicationOutcome::Add(const ReplicationOutcome& other) {
   wrong_state.isolated_brokers += other.wrong_state.isolated_brokers;
   refused_leaders += other.refused_leaders;
   waited_in_vain += other.waited_in_vain;
+  for (const auto& [name, count] : other.tiered) tiered[name] += count;
   if (other.transactions.has_value()) {
     if (!transactions.has_value()) transactions.emplace();
     transactions->Add(*other.transactions);
@@ -104,6 +106,14 @@ void ReplicationOutcome::Add(const ReplicationOutcome& other) {
 }
 
 std::string ReplicationOutcome::Text() const {
+  if (!tiered.empty()) {
+    std::string text;
+    for (const auto& [name, count] : tiered)
+      absl::StrAppend(&text, count, " ", name, ", ");
+    return absl::StrCat(text, elections, " elections, ", faults.crashes,
+                        " crashes, ", full_copies, " new replicas, ",
+                        WrongStateText());
+  }
   if (groups.has_value() || transactions.has_value() || queues.has_value()) {
     return absl::StrCat(events, " events, ",
                         groups.has_value()   ? groups->Text()
@@ -136,6 +146,7 @@ std::string ReplicationOutcome::WrongStateText() const {
 }
 
 bool ReplicationOutcome::IsBusy() const {
+  if (!tiered.empty()) return TieredWorkload::HasAll(tiered) && full_copies > 0;
   const bool wrong =
       wrong_state.old_copies > 0 && wrong_state.lost_files > 0 &&
       wrong_state.flipped_bits > 0 && wrong_state.wrong_clocks > 0 &&
@@ -150,7 +161,8 @@ bool ReplicationOutcome::IsBusy() const {
          full_copies > 0 && faults.crashes > 0 && faults.cut_links > 0;
 }
 
-ReplicatedCluster::ReplicatedCluster(const SimOptions& options, Clients clients)
+ReplicatedCluster::ReplicatedCluster(const SimOptions& options, Clients clients,
+                                     bool tiered)
     : clients_(clients),
       decisions_(options),
       scheduler_(options.seed),
@@ -166,7 +178,8 @@ ReplicatedCluster::ReplicatedCluster(const SimOptions& options, Clients clients)
   metadata_level_ = age == 0   ? image::kGroupsLevel
                     : age == 1 ? image::kKafkaLevel
                                : image::kReleasedLevel;
-  if (clients_ == Clients::kTransactions || clients_ == Clients::kQueues)
+  if (clients_ == Clients::kTransactions || clients_ == Clients::kQueues ||
+      tiered)
     metadata_level_ = image::kReleasedLevel;
   has_wrong_state_ = clients_ != Clients::kGroups &&
                      metadata_level_ >= image::kLogComparisonLevel &&
@@ -178,6 +191,11 @@ ReplicatedCluster::ReplicatedCluster(const SimOptions& options, Clients clients)
                      .unfinished_max = 20 + Draw(100),
                      .idle_max = absl::Milliseconds(200 << Draw(8))};
   }
+  if (tiered)
+    tiered_ = std::make_unique<TieredWorkload>(
+        TieredChecker::Deps{&loop_, &checker_, &brokers_, &partitions_,
+                            &controller_checker_},
+        &decisions_, scheduler_.Draw(), has_wrong_state_);
   MakeControllers();
   MakeBrokers();
 }
@@ -202,6 +220,7 @@ void ReplicatedCluster::MakeControllers() {
   world.on_committed = [this](const image::ClusterImage& image) {
     NoteChanges(image);
     checker_.OnCommitted(image);
+    if (tiered_ != nullptr) tiered_->checker().OnCommitted(image);
   };
   std::vector<quorum::Voter> voters;
   for (int i = 1; i <= kControllers; ++i) {
@@ -256,6 +275,7 @@ void ReplicatedCluster::MakeBrokers() {
       transactions_->checker().OnMarked(broker, call);
   };
   world.queue_limits = queue_limits_;
+  if (tiered_ != nullptr) world.store = tiered_->store();
   world.has_sound_files = !has_wrong_state_;
   for (const int32_t id : kBrokerIds) {
     world.journal_shape.ring_bytes = 2 * kKiB << Draw(4);
@@ -273,11 +293,13 @@ bool ReplicatedCluster::RunUntil(const std::function<bool()>& done,
         ++outcome_.events;
         // No task has run if the time has advanced.
         const absl::Duration now = scheduler_.clock()->Monotonic();
-        if (std::exchange(looked_at, now) != now && queues_ != nullptr)
+        if (std::exchange(looked_at, now) != now &&
+            (queues_ != nullptr || tiered_ != nullptr))
           return done();
         for (const auto& controller : controllers_) controller->Look();
         for (const auto& broker : brokers_) broker->Look();
         checker_.OnTask();
+        if (tiered_ != nullptr) tiered_->checker().OnTask();
         if (groups_ != nullptr) groups_->checker().OnTask();
         if (queues_ != nullptr) queues_->checker().OnTask();
         return !controller_checker_.broken().empty() || done();
@@ -307,6 +329,20 @@ void ReplicatedCluster::CheckTransactionsSettle() {
   }
   if (controller_checker_.broken().empty())
     controller_checker_.Break(absl::StrCat("T6: ", missing, Describe()));
+}
+
+void ReplicatedCluster::CheckStoreSettles() {
+  const absl::Duration until = scheduler_.clock()->Monotonic() + kRecoveryMax;
+  while (controller_checker_.broken().empty()) {
+    const std::string missing = tiered_->Settle();
+    if (missing.empty()) return;
+    if (scheduler_.clock()->Monotonic() > until)
+      return controller_checker_.Break(
+          absl::StrCat("O7: ", missing, Describe()));
+    RunUntil([] { return false; }, absl::Milliseconds(200));
+    // A broker may have ended its stop.
+    CheckLiveness();
+  }
 }
 
 void ReplicatedCluster::CheckQueuesSettle() {
@@ -501,7 +537,8 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
                                   .quorum = &quorum_,
                                   .links = &links_,
                                   .checker = &checker_};
-  if (!SetUp() || (clients_ == Clients::kQueues && !MakeQueues(cluster))) {
+  if (!SetUp() || (tiered_ != nullptr && !Submit(tiered_->Settings())) ||
+      (clients_ == Clients::kQueues && !MakeQueues(cluster))) {
     controller_checker_.Break("P16: the cluster does not start");
     outcome_.broken = controller_checker_.broken();
     return outcome_;
@@ -536,6 +573,8 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
   } else {
     MakeProducers();
   }
+  // Uploads and points need some seconds without an outage.
+  if (tiered_ != nullptr) cluster.outages /= 2;
   if (has_wrong_state_) {
     // The replicas need time to catch up between the faults.
     cluster.outages = 0.2;
@@ -559,6 +598,7 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     if (groups_ != nullptr) groups_->Step();
     if (transactions_ != nullptr) transactions_->Step();
     if (queues_ != nullptr) queues_->Step();
+    if (tiered_ != nullptr) tiered_->Step();
     if (clients_ != Clients::kGroups) continue;
     for (const auto& broker : brokers_) {
       DeleteTopicsLostBy(*broker, LeaderAmong(controllers_));
@@ -574,6 +614,8 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     if (queues_ != nullptr) queues_->Heal();
     CheckLiveness();
     CheckRepaired();
+    // Until here, the store may be away.
+    if (tiered_ != nullptr) tiered_->Heal();
     if (wrong_state_ != nullptr && wrong_state_->has_wrong_clock()) {
       // Retention runs every five seconds.
       RunUntil([] { return false; }, absl::Seconds(6));
@@ -588,6 +630,7 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
       CheckQueuesSettle();
       CheckLiveness();
     }
+    if (tiered_ != nullptr) CheckStoreSettles();
   }
   if (controller_checker_.broken().empty()) {
     checker_.CheckHealed({.planned_only = faults.planned_only(),
@@ -612,6 +655,7 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     outcome_.fingerprint ^= queues_->checker().fingerprint();
     outcome_.queues = queues_->checker().counts();
   }
+  if (tiered_ != nullptr) outcome_.tiered = tiered_->checker().counts();
   outcome_.commits = controller_checker_.commits();
   outcome_.terms = controller_checker_.terms();
   outcome_.stored = history_.stored();

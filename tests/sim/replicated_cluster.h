@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,6 +41,7 @@ namespace barnabas::sim {
 
 class GroupWorkload;
 class QueueWorkload;
+class TieredWorkload;
 class TransactionWorkload;
 
 struct ReplicationOutcome : SimReport {
@@ -62,6 +64,8 @@ struct ReplicationOutcome : SimReport {
   std::optional<GroupCounts> groups;
   std::optional<TransactionCounts> transactions;
   std::optional<QueueCounts> queues;
+  // The events of runs with tiered topics, by name.
+  std::map<std::string, int64_t> tiered;
 
   // Adds the counts of another run.
   void Add(const ReplicationOutcome& other);
@@ -77,7 +81,8 @@ class ReplicatedCluster {
   enum class Clients { kProducers, kGroups, kTransactions, kQueues };
 
   explicit ReplicatedCluster(const SimOptions& options,
-                             Clients clients = Clients::kProducers);
+                             Clients clients = Clients::kProducers,
+                             bool tiered = false);
   ~ReplicatedCluster();
 
   // Runs about `events` events with faults, then without faults until the
@@ -117,6 +122,8 @@ class ReplicatedCluster {
   void CheckTransactionsSettle();
   // Q9: all records are finished.
   void CheckQueuesSettle();
+  // O7: uploads, points and sweeps catch up.
+  void CheckStoreSettles();
   bool HasRecovered();
   bool IsInSync(const SimPartition& partition);
   // The leader according to the metadata of a random broker.
@@ -151,6 +158,7 @@ class ReplicatedCluster {
   std::unique_ptr<TransactionWorkload> transactions_;
   std::optional<broker::QueueLimits> queue_limits_;
   std::unique_ptr<QueueWorkload> queues_;
+  std::unique_ptr<TieredWorkload> tiered_;
   ReplicationOutcome outcome_;
 };
 
@@ -158,6 +166,15 @@ class TransactionCluster : public ReplicatedCluster {
  public:
   explicit TransactionCluster(const SimOptions& options)
       : ReplicatedCluster(options, Clients::kTransactions) {}
+};
+
+class TieredCluster : public ReplicatedCluster {
+ public:
+  explicit TieredCluster(const SimOptions& options)
+      : ReplicatedCluster(options,
+                          options.seed % 2 == 0 ? Clients::kTransactions
+                                                : Clients::kProducers,
+                          /*tiered=*/true) {}
 };
 
 class QueueCluster : public ReplicatedCluster {

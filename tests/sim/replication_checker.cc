@@ -247,6 +247,7 @@ void ReplicationChecker::CheckJoined(const image::PartitionState& before,
 void ReplicationChecker::OnProposed(
     const internal::v1::AlterPartitionsRequest& request) {
   for (const internal::v1::PartitionProposal& proposal : request.proposals()) {
+    if (proposal.has_store() || proposal.has_remote()) continue;
     const auto found = partitions_.find({*TopicId::Parse(proposal.topic_id()),
                                          PartitionIndex(proposal.partition())});
     if (found == partitions_.end()) continue;
@@ -417,10 +418,11 @@ void ReplicationChecker::CheckRemovals(BrokerNode& broker,
   const Offset end = std::exchange(seen.published, Offset(0));
   if (!image::ComparesLogs(image_)) return;
   const image::PartitionState& state = *image_.FindPartition(tracked.about.key);
-  const Offset begin =
-      std::max({start, state.log_start, tracked.trimmed_by[broker.id()],
-                // It takes over the log start with the first records.
-                seen.refilled ? tracked.trim_requested : Offset(0)});
+  const Offset begin = std::max(
+      {start, state.log_start, Offset(image_.RemoteOf(tracked.about.key).end()),
+       tracked.trimmed_by[broker.id()],
+       // It takes over the log start with the first records.
+       seen.refilled ? tracked.trim_requested : Offset(0)});
   // The simulation is too short for retention.
   if (std::min(facts.log_start, end) > begin) {
     return Break(

@@ -252,7 +252,7 @@ bool TransactionChecker::Read(BrokerNode& broker,
       // A snapshot does not keep the transactions whose markers were not
       // committed.
       if (broker.lives() == 1 && broker.truncated_records() == 0 &&
-          positions->log_start == Offset(0))
+          positions->local_start == Offset(0))
         CheckStableEnd(*replica, *headers, *positions);
     }
   }
@@ -275,6 +275,7 @@ bool TransactionChecker::Read(BrokerNode& broker,
   if (!wrong)
     CheckComplete(broker, partition, read,
                   {positions->log_start, reader.next()}, positions->log_end);
+  if (reader.next() < positions->local_start) return false;
   return positions->stable_end == positions->log_end ||
          positions->log_start == positions->log_end;
 }

@@ -1,0 +1,109 @@
+#include "tests/sim/tiered_workload.h"
+
+#include "absl/strings/str_cat.h"
+#include "broker/archive/restore_plan.h"
+
+namespace barnabas::sim {
+
+TieredWorkload::TieredWorkload(const TieredChecker::Deps& deps,
+                               Decisions* decisions, uint64_t seed,
+                               bool has_wrong_state)
+    : deps_(deps),
+      decisions_(*decisions),
+      seed_(seed),
+      moves_clock_(!has_wrong_state && seed % 3 == 0),
+      store_(deps.loop, seed) {
+  store_.late_ms_max = 3000;
+  if (seed % 7 != 0) return;
+  store_.on_put = [this](const std::string& name) {
+    if (!name.starts_with("floors/") || checker_.claimed()) return;
+    checker_.CheckStore();
+    store_.objects[archive::ClaimName(
+        archive::NextClaim(checker_.ReadCatalog()),
+        deps_.replicas->image().cluster_id(), Uuid::FromRandom(2, 2))] =
+        "claim";
+    checker_.OnClaimed();
+    ++checker_.counts()["claims"];
+  };
+}
+
+bool TieredWorkload::HasAll(const std::map<std::string, int64_t>& counts) {
+  for (const char* name :
+       {"manifests with pages", "complete points", "partial points", "sweeps",
+        "claims", "evicted reads", "failed reads"}) {
+    if (!counts.contains(name)) return false;
+  }
+  return true;
+}
+
+v1::AlterConfigRequest TieredWorkload::Settings() const {
+  v1::AlterConfigRequest request;
+  v1::AlterConfig* const change = request.add_changes();
+  change->mutable_scope()->set_kind(v1::SCOPE_KIND_CLUSTER);
+  const std::pair<const char*, std::string> settings[] = {
+      {"remote.storage.enable", "true"},
+      {"local.retention.ms",
+       seed_ % 5 == 0 ? "-2" : absl::StrCat(100 + seed_ % 1000)},
+      {"remote.point.interval.ms", "500"},
+      {"remote.restore.window.ms", absl::StrCat(TieredChecker::kWindowMs)}};
+  for (const auto& [key, value] : settings) {
+    v1::SettingValue* const setting = change->add_settings();
+    setting->set_key(key);
+    setting->set_value(value);
+  }
+  return request;
+}
+
+void TieredWorkload::Step() {
+  if (decisions_.Chance(store_.away ? 0.04 : 0.005) &&
+      decisions_.Take(store_.away ? "start the store" : "stop the store"))
+    store_.away = !store_.away;
+  const auto percent =
+      static_cast<int>(std::max<int64_t>(0, decisions_.Draw(-15, 15)));
+  if (decisions_.Chance(0.03) &&
+      decisions_.Take("set the share of faulty calls", percent))
+    store_.fault_percent = percent;
+  BrokerNode& first = *deps_.brokers->front();
+  const int64_t seconds = 3 * decisions_.Draw(0, 2);
+  if (decisions_.Chance(0.1) && moves_clock_ && first.up() &&
+      decisions_.Take("move the clock of the keeper", seconds))
+    first.SetRemoteClockAhead(absl::Seconds(seconds));
+  checker_.CheckStore();
+  BrokerNode& reader =
+      *(*deps_.brokers)[decisions_.Draw(0, std::ssize(*deps_.brokers))];
+  for (const SimPartition& partition : *deps_.partitions)
+    checker_.CheckReplica(reader, partition, decisions_.Draw(0, 100));
+}
+
+void TieredWorkload::Heal() {
+  store_.away = false;
+  store_.fault_percent = 0;
+  if (deps_.brokers->front()->up())
+    deps_.brokers->front()->SetRemoteClockAhead(absl::ZeroDuration());
+}
+
+std::string TieredWorkload::Settle() {
+  checker_.CheckStore();
+  std::string missing;
+  bool sweeps = true;
+  for (const auto& broker : *deps_.brokers) {
+    for (const SimPartition& partition : *deps_.partitions) {
+      if (!checker_.CheckReplica(*broker, partition, 0))
+        absl::StrAppend(&missing, "\n  broker ", broker->id().value(),
+                        " does not serve all of ", partition.name);
+    }
+    if (!broker->up()) continue;
+    const std::string problems = broker->RemoteProblems();
+    if (problems.find("is in doubt") != std::string::npos) {
+      // After a step of its clock, a broker deletes nothing for a long time.
+      sweeps = false;
+    } else if (!checker_.claimed()) {
+      missing += problems;
+    } else if (problems.find("belongs to a restore") == std::string::npos) {
+      missing += "\n  a broker does not report the claim";
+    }
+  }
+  return checker_.claimed() ? missing : checker_.FindBacklog(sweeps) + missing;
+}
+
+}  // namespace barnabas::sim

@@ -1,0 +1,51 @@
+// TieredWorkload: the store of a simulated cluster, its faults, and readers of
+// evicted records.
+//
+// The store is away at times, flips bits, and completes calls after their
+// timeout. The clock of one broker jumps unnoticed. In some runs, a restore
+// claims the store just when a sweep writes its floor.
+
+#ifndef BARNABAS_TESTS_SIM_TIERED_WORKLOAD_H_
+#define BARNABAS_TESTS_SIM_TIERED_WORKLOAD_H_
+
+#include <map>
+#include <string>
+
+#include "barnabas/v1/config_admin.pb.h"
+#include "tests/sim/decisions.h"
+#include "tests/sim/tiered_checker.h"
+
+namespace barnabas::sim {
+
+class TieredWorkload {
+ public:
+  TieredWorkload(const TieredChecker::Deps& deps, Decisions* decisions,
+                 uint64_t seed, bool has_wrong_state);
+
+  // Whether all events have occurred that the runs must cover.
+  static bool HasAll(const std::map<std::string, int64_t>& counts);
+
+  // Enables tiering for all topics.
+  v1::AlterConfigRequest Settings() const;
+  void Step();
+  void Heal();
+  // Call it repeatedly after Heal. Returns what is still missing, or an empty
+  // text.
+  std::string Settle();
+
+  object::SimStore* store() { return &store_; }
+  TieredChecker& checker() { return checker_; }
+
+ private:
+  const TieredChecker::Deps deps_;
+  Decisions& decisions_;
+  const uint64_t seed_;
+  // Only one node is wrong at a time.
+  const bool moves_clock_;
+  object::SimStore store_;
+  TieredChecker checker_{deps_, &store_};
+};
+
+}  // namespace barnabas::sim
+
+#endif  // BARNABAS_TESTS_SIM_TIERED_WORKLOAD_H_
