@@ -43,10 +43,13 @@ def _find_shared(name: str) -> Path:
     sys.exit(f'error: {name} is not installed; run tools/setup')
 
 
-def shared_libraries(programs: Iterable[Path]) -> list[Path]:
-    """Returns the loader and all that it loads, by the paths that it opens."""
-    found: dict[str, Path] = {}
-    unread = list(programs)
+def shared_libraries(programs: Iterable[Path], *optional: str) -> list[Path]:
+    """Returns the loader and all that it loads, by the paths that it opens.
+
+    The programs load the `optional` libraries at run time.
+    """
+    found = {name: _find_shared(name) for name in optional}
+    unread = [*programs, *found.values()]
     while unread:
         text = run('readelf', '--program-headers', '--dynamic', unread.pop())
         for loader in re.findall(r'program interpreter: /(.*)\]', text):

@@ -199,6 +199,14 @@ CASES = {
         ('901 s', 1, {OLDEST: 901}), ('899 s', None, {OLDEST: 899})],
     'RepairBlocked':
         nonzero('barnabas_health_findings{kind="REPAIR_BLOCKED"}', 10),
+    'StoreForeign':
+        nonzero('barnabas_health_findings{kind="REMOTE_FOREIGN"}', 5),
+    'StoreDamaged':
+        nonzero('barnabas_health_findings{kind="REMOTE_DAMAGED"}', 5),
+    'BackupBehind':
+        nonzero('barnabas_health_findings{kind="REMOTE_BEHIND"}', 15),
+    'StoreUnavailable':
+        nonzero('barnabas_health_findings{kind="REMOTE_UNAVAILABLE"}', 10),
     'MirrorBehind': [
         *nonzero('barnabas_health_findings{kind="MIRROR_BEHIND"}', 10),
         ('another controller becomes active', 10, {

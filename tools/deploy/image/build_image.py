@@ -58,7 +58,7 @@ def _layers(debs: list[str]) -> list[Tree]:
         for deb in debs:
             run('dpkg-deb', '--extract', deb, folder)
         programs = list(Path(folder, 'usr/bin').iterdir())
-        shared = libraries.shared_libraries(programs)
+        shared = libraries.shared_libraries(programs, 'libcurl.so.4')
         own = {f'usr/bin/{file.name}': Entry(file.read_bytes(), mode=0o755)
                for file in programs}
     packages = (libraries.owners(shared) | libraries.static_packages() |

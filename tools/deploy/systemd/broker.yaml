@@ -30,3 +30,10 @@ listeners:
 # Addresses other than loopback need TLS, or `insecure: true`. The folder holds
 # tls.crt, tls.key and ca.crt.
 # tls: {folder: /etc/barnabas/tls}
+
+# The object store for tiered topics and the backup. A folder instead of a
+# bucket needs ReadWritePaths in the unit.
+# remote:
+#   url: s3://BUCKET/PREFIX
+#   region: eu-west-1
+#   credentials: file:/etc/barnabas/store-keys

@@ -192,7 +192,7 @@ spec:
               2. CLOCK_DIFFERS: correct the time of the node. It deletes nothing by age until then, so its disk may fill.
               3. DISK_STALLED or DISK_FAILED: check the disk and the kernel's log, and restart the broker when the disk works.
               4. BROKER_ISOLATED: repair the connections between the brokers, or add the Kafka listener that a broker lacks.
-              5. METADATA_OUTDATED: the controllers have older metadata than the brokers, for example after a restore. Follow backup.md in the manual.
+              5. METADATA_OUTDATED: the controllers have older metadata than the brokers, for example after a restore. Follow disk-copies.md in the manual.
         - alert: BarnabasRecordsLost
           expr: |-
             (max by (barnabas_cluster) (barnabas_health_findings{job="barnabas", kind="RECORDS_LOST"})) > 0
@@ -564,3 +564,51 @@ spec:
               2. A STOPPED topic may have records that the source has lost. Keep it with `barnabas mirror failover NAME TOPIC`, replace it with `barnabas mirror recopy NAME TOPIC`, or repair the source and run `barnabas mirror resume NAME`.
               3. For a CLOSING topic, repeat the promotion or failover. `barnabas mirror promote NAME --cancel` undoes a promotion.
               4. For a PROMOTED topic, move the producer that still writes to the source, and produce its late records again.
+        - alert: BarnabasStoreUnavailable
+          expr: |-
+            (max by (barnabas_cluster) (barnabas_health_findings{job="barnabas", kind="REMOTE_UNAVAILABLE"})) > 0
+          for: 10m
+          labels:
+            severity: ticket
+          annotations:
+            summary: "A broker cannot use the object store."
+            description: "Brokers without the store: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Readers of evicted records wait. The backup gets older, and disks may fill."
+            runbook: |-
+              1. `barnabas remote check` names the cause for each broker.
+              2. Correct the store, its key or the network. The brokers then catch up by themselves.
+        - alert: BarnabasBackupBehind
+          expr: |-
+            (max by (barnabas_cluster) (barnabas_health_findings{job="barnabas", kind="REMOTE_BEHIND"})) > 0
+          for: 15m
+          labels:
+            severity: ticket
+          annotations:
+            summary: "Uploads, evictions, points or sweeps do not succeed."
+            description: "Reports of delayed uploads: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: A restore would lose more records, and disks or the store may fill."
+            runbook: |-
+              1. `barnabas cluster health` names the work and its obstacle. `barnabas remote status` shows the newest point.
+              2. Each partition needs a leader and an in-sync follower. Also check remote.upload.max.bytes.per.second.
+        - alert: BarnabasStoreDamaged
+          expr: |-
+            (max by (barnabas_cluster) (barnabas_health_findings{job="barnabas", kind="REMOTE_DAMAGED"})) > 0
+          for: 5m
+          labels:
+            severity: ticket
+          annotations:
+            summary: "Objects are missing from the store."
+            description: "Reports of missing objects: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Their records cannot be restored, or read once they are evicted. No old objects are deleted."
+            runbook: |-
+              1. Stop the lifecycle rule or program that deletes objects.
+              2. `barnabas remote verify` lists the objects. Put them back from a copy, or give up their records with `barnabas topic trim TOPIC --to OFFSET`.
+        - alert: BarnabasStoreForeign
+          expr: |-
+            (max by (barnabas_cluster) (barnabas_health_findings{job="barnabas", kind="REMOTE_FOREIGN"})) > 0
+          for: 5m
+          labels:
+            severity: ticket
+          annotations:
+            summary: "The store belongs to another cluster, or to a restore of this one."
+            description: "Brokers with a foreign store: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: This cluster has no backup, and evicts nothing. The owner of the store may delete its evicted records."
+            runbook: |-
+              1. If the cluster was restored elsewhere, move the clients there and stop this one.
+              2. Otherwise correct remote.url. `barnabas cluster health` names the owner.
