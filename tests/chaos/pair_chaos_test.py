@@ -91,6 +91,7 @@ def check_results(shared):
         'partition', 'verify', '--all', check=False).returncode == 0,
         PATIENCE_S)
     await_health(cluster)
+    cluster.admin('remote', 'verify')
     cluster.check_nodes()
 
 

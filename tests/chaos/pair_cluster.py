@@ -18,6 +18,7 @@ import signal
 from harness.commands import wait_for
 from harness.machines import BROKERS, CONTROLLERS
 from harness.namespaces import run
+from remote.stores import Folder
 from replicated_cluster import ReplicatedCluster
 from transaction_workload import Place
 
@@ -30,7 +31,9 @@ RESERVE_PERCENT = 30
 # of a process without a timeout.
 SETTINGS = ('broker.session.timeout.ms=10s', 'disk.stall.timeout.ms=60s',
             'replica.lag.time.max.ms=30s', 'log.cleaner.backoff.ms=2s',
-            f'disk.reserve.percent={RESERVE_PERCENT}', 'balance.mode=off')
+            f'disk.reserve.percent={RESERVE_PERCENT}', 'balance.mode=off',
+            'remote.storage.enable=true', 'remote.point.interval.ms=5s',
+            'remote.restore.window.ms=20s')
 
 
 class Need(enum.Flag):
@@ -41,6 +44,8 @@ class Need(enum.Flag):
     WRITES = enum.auto()
     # Changes of the metadata.
     CONTROLLERS = enum.auto()
+    # Uploads and evicted records.
+    STORE = enum.auto()
 
 
 class PairCluster(ReplicatedCluster):
@@ -60,6 +65,13 @@ class PairCluster(ReplicatedCluster):
         self.awaits_controllers = False
         # SPARE takes the place of such a broker.
         self.leaving = set()
+        self.store = Folder().__enter__()
+        self.remote = self.store.section
+        self.has_store = True
+
+    def close(self):
+        super().close()
+        self.store.close()
 
     # What must work.
 
@@ -81,6 +93,8 @@ class PairCluster(ReplicatedCluster):
                 offered |= Need.COMMITS
             if len(set(BROKERS) - self.away - self.at_reserve) >= 2:
                 offered |= Need.WRITES
+        if self.has_store:
+            offered |= Need.STORE
         return needs in offered
 
     # Setting up.

@@ -237,8 +237,21 @@ class ControllersDown(Condition):
             self.cluster.bring_back(node)
 
 
+class AbsentStore(Condition):
+    def steps(self):
+        self.cluster.has_store = False
+        self.cluster.store.kill()
+        self.cluster.await_finding('REMOTE_UNAVAILABLE', self.broker)
+        yield 'the store is away'
+
+    def end(self):
+        self.cluster.store.restart()
+        self.cluster.has_store = True
+
+
 CONDITIONS = {
     'broker_down': BrokerDown, 'rolling_restart': RollingRestart,
     'full_disk': FullDisk, 'unrelated': UnrelatedPartition,
     'clock_step': ClockStep, 'old_copy': OldCopy, 'damaged_file': DamagedFile,
-    'controllers_down': ControllersDown, 'automatic_moves': AutomaticMoves}
+    'controllers_down': ControllersDown, 'automatic_moves': AutomaticMoves,
+    'absent_store': AbsentStore}

@@ -417,6 +417,31 @@ class Blocks(OwnTransactions):
         return super().finish()
 
 
+class Evicted(Blocks):
+    """The same in a topic that evicts. The last reader needs the store."""
+
+    name = 'evicted'
+    needs = Need.WRITES | Need.CONTROLLERS | Need.STORE
+
+    def start(self):
+        self._evicted = 0
+        super().start()
+        self.cluster.admin('topic', 'alter', self.name, '-c',
+                           'local.retention.ms=1s')
+
+    def _send(self, number):
+        super()._send(number)
+        if number % 4 == 0:
+            done = self.try_call('topic', 'describe', self.name, '-p', '-o',
+                                 'json')
+            if done.returncode == 0:
+                self._evicted = max(self._evicted, int(json.loads(
+                    done.stdout)['partitions'][0].get('localStart', 0)))
+
+    def progress(self):
+        return super().progress() | {'evicted offsets': self._evicted}
+
+
 class LargeBlock(OwnTransactions):
     """A block that needs 11 s of its quota, from the first stage on."""
 
@@ -837,4 +862,4 @@ class Outsider(Workload):
 # They start and finish in this order.
 WORKLOADS = (Mirror, LongTransactions, OpenTransactions, Transfers, Groups,
              Blocks, Topics, Schemas, ValidatedRecords, Processor, View,
-             Queue, Outsider, LargeBlock)
+             Queue, Evicted, Outsider, LargeBlock)

@@ -44,6 +44,8 @@ class Cluster:
         self.broker_ports = {'client': 9292}
         # By broker, if a test needs them.
         self.racks = {}
+        # The section `remote` of the brokers.
+        self.remote = None
         self.cluster_id = self.random_id()
 
     def prepare(self, node):
@@ -122,6 +124,8 @@ class Cluster:
         for name, port in ports.items():
             text.append('  %s: {bind: "%s:%d", advertised: "%s:%d"}' % (
                 name, host, port, host, port))
+        if node >= 100 and self.remote:
+            text.append('remote: ' + json.dumps(self.remote))
         path = os.path.join(self.folder, self.name(node) + '.yaml')
         with open(path, 'w') as file:
             file.write('\n'.join(text) + '\n')

@@ -27,7 +27,7 @@ from harness import commands, dev_cluster
 PATIENCE = 30
 ONLY_READS = re.compile(
     r'sqlite3 |barnabas (cluster (health|info|balance)'
-    r'|consume(?!.* (-g|--group) )|sql'
+    r'|consume(?!.* (-g|--group) )|sql|remote (status|points|verify)'
     r'|(group|topic|broker|partition) (list|describe|lag|status))')
 EXAMPLE = re.compile(
     r'^```(?P<language>\w*)\n(?P<block>(?s:.*?))^```'

@@ -1,0 +1,147 @@
+"""Tests tiered topics under faults of the nodes and of the store.
+
+    tiered_chaos_test.py BARNABAS BROKER CONTROLLER DRIVER \\
+        [--seed N] [--all | --only FAULT/ROLE...]
+
+Transactions write the same records to twin topics, of which one is tiered. The
+store is killed before or after a fault of replicated_faults.py. In the end,
+both protocols must read all committed records from both twins. With
+small_disks/all, a topic grows to ten times the size of all disks instead.
+"""
+
+import concurrent.futures
+import contextlib
+import random
+import threading
+
+import combinations
+from harness.commands import wait_for
+from harness.machines import BROKERS
+from harness.namespaces import run
+from kafka import clients
+from remote import stores
+from replicated_chaos_test import ACKNOWLEDGED_MIN, Load, await_health
+from replicated_cluster import TOPIC, running_cluster
+from replicated_faults import COMBINATIONS, Faults, nodes_of
+from transaction_workload import DriverEndedError, ask
+
+SMALL_DISKS = ('small_disks', 'all')
+SMALL_DISK_BYTES = 64 << 20
+RECORD_BYTES = 10_000
+TWINS = ('plain', 'tiered')
+EVICTING = {'remote_storage_enable': 'true', 'local_retention_ms': 500}
+PATIENCE_S = 300
+TRANSACTIONS_MAX = 5000
+
+
+def call(cluster, *words):
+    bootstrap = ','.join(map(cluster.client, BROKERS))
+    if words[0] == 'kcat':
+        words = (*words, '-b', bootstrap.replace(':9292', ':9092'))
+    else:
+        words = (cluster.barnabas, '-b', bootstrap, *words)
+    return run(*cluster.network.inside('callers', *words),
+               seconds=2 * PATIENCE_S).stdout.split()
+
+
+def fill_small_disks(cluster):
+    count = 10 * len(BROKERS) * SMALL_DISK_BYTES // RECORD_BYTES
+    # Only the lack of space makes the brokers evict.
+    cluster.create_topic(1, flush='os', remote_storage_enable='true',
+                         local_retention_ms='1d')
+    call(cluster, 'bench', 'produce', TOPIC, f'--records={count}',
+         f'--size={RECORD_BYTES}')
+    assert call(cluster, 'kcat', '-Ce', '-t', TOPIC, '-X', 'check.crcs=true',
+                '-f', '%o:%S ') == [f'{i}:{RECORD_BYTES}' for i in range(count)]
+    sums = call(cluster, 'sql', '-o', 'csv',
+                f'SELECT count(*), sum(length(_value)) FROM {TOPIC}')
+    assert sums[-1] == f'{count},{count * RECORD_BYTES}', sums
+    return f'{count * RECORD_BYTES >> 20} MiB written and read'
+
+
+def write_twins(cluster, program, stopping):
+    """Returns the known outcomes of the transactions, by their value."""
+    outcomes, values = {}, iter(range(TRANSACTIONS_MAX))
+    for _ in values:
+        with contextlib.suppress(DriverEndedError), clients.Process(
+                'twins', cluster.network.inside(
+                    'callers', program, ','.join(map(cluster.client, BROKERS)),
+                    'twins', '10000', TOPIC)) as driver:
+            ask(driver, [], answered=0)
+            for value in values:
+                if stopping.wait(0.1):
+                    return outcomes
+                flushed = ask(driver, ['begin', *(
+                    f'send {each} 0 k {value}' for each in TWINS), 'flush 1'])
+                outcomes[str(value)] = ask(
+                    driver, ['commit' if flushed and value % 3 else 'abort'])
+    raise AssertionError('the transactions have ended before the fault')
+
+
+def positions(cluster, topic):
+    """Returns the local start and the end of the first partition."""
+    first = (cluster.ask('topic', 'describe', topic, '-p') or
+             {'partitions': [{}]})['partitions'][0]
+    return int(first.get('localStart', 0)), int(first.get('logEnd', -1))
+
+
+def compare_twins(cluster, outcomes):
+    wait_for('the last eviction', lambda: len(
+        set(positions(cluster, 'tiered'))) == 1, PATIENCE_S)
+    first, *others = (call(cluster, *words, topic) for topic in TWINS
+                      for words in (['kcat', '-Ce', '-t'],
+                                    ['consume', '-e', '--from-beginning']))
+    assert others == [first] * 3, (first, others)
+    assert [each for each in first if each in outcomes] == [
+        each for each, committed in outcomes.items() if committed]
+    return len(first)
+
+
+def run_twins(cluster, store, fault, role, choice, driver):
+    cluster.create_topic(2, **EVICTING)
+    cluster.create_topic_beside('plain')
+    cluster.create_topic_beside('tiered', **EVICTING)
+    stopping = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor() as pool, Load(
+            cluster, 2 * PATIENCE_S) as load:
+        outcomes = pool.submit(write_twins, cluster, driver, stopping)
+        try:
+            wait_for('evictions', lambda: positions(cluster, 'tiered')[0] and
+                     positions(cluster, TOPIC)[0], PATIENCE_S)
+            faults = Faults(cluster, role, nodes_of(cluster, role), choice)
+            for step in choice.sample([store.kill, getattr(faults, fault)], 2):
+                step()
+            wait_for('all replicas in sync', cluster.in_sync, PATIENCE_S)
+            store.restart()
+            wait_for('enough records',
+                     lambda: cluster.committed() > ACKNOWLEDGED_MIN, PATIENCE_S)
+        finally:
+            stopping.set()
+        load.stop_sending()
+        acknowledged = load.finish()
+    count = compare_twins(cluster, outcomes.result())
+    await_health(cluster)
+    call(cluster, 'remote', 'verify')
+    return f'{acknowledged} acknowledged, {count} transactions in both twins'
+
+
+def run_combination(fault, role, seed, folder, programs):
+    with running_cluster(folder, programs[:3]) as cluster, stores.chosen(
+            cluster.network.add('store'),
+            cluster.network.inside('store')) as store:
+        cluster.remote = store.section
+        cluster.broker_ports['kafka'] = 9092
+        if (fault, role) == SMALL_DISKS:
+            cluster.disk_bytes = SMALL_DISK_BYTES
+            cluster.set_up()
+            return fill_small_disks(cluster)
+        cluster.set_up()
+        call(cluster, 'config', 'set', 'cluster', 'balance.mode=off',
+             'remote.point.interval.ms=2s', 'remote.restore.window.ms=4s')
+        return run_twins(cluster, store, fault, role,
+                         random.Random(f'{fault} {role} {seed}'), programs[3])
+
+
+if __name__ == '__main__':
+    combinations.main(__doc__, [*COMBINATIONS, SMALL_DISKS],
+                      lambda _: [('wiped_disk', 'leader')], run_combination)

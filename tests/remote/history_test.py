@@ -1,0 +1,263 @@
+"""Tests topics whose old records are only in the store."""
+
+import concurrent.futures
+import json
+import unittest
+
+from harness import dev_cluster
+from harness.memory import memory_mib
+from kafka import clients
+from remote import stores
+from remote.nodes import EVICTING, Nodes
+
+TIME_MS = 1_700_000_000_000
+
+
+def numbers(first, last):
+    return [str(each) for each in range(first, last + 1)]
+
+
+class SharedCluster(unittest.TestCase):
+
+    @classmethod
+    def setUpClass(cls):
+        cls.store = cls.enterClassContext(stores.chosen())
+        cls.nodes = cls.enterClassContext(Nodes(cls.store.section)).begin()
+
+    def evicted(self, topic, flags=''):
+        """Creates a topic with the numbers up to 1000, and returns its id."""
+        self.nodes.cli(f'topic create {topic} -p 1 {EVICTING} {flags}')
+        self.nodes.run(f'seq 1000 | barnabas produce {topic}')
+        self.nodes.await_eviction(topic)
+        return self.nodes.ask(f'topic describe {topic}')['id']
+
+    def objects(self, topic_id):
+        return [each for each in self.store.names() if topic_id in each]
+
+
+class MainPathTest(SharedCluster):
+
+    def test_twins_give_equal_answers(self):
+        nodes = self.nodes
+        self.assertEqual(0, nodes.metric(100, 'barnabas_remote'))
+        self.assertEqual(set(), self.store.names())
+        for topic, flags in (('plain', ''), ('tiered', EVICTING)):
+            nodes.cli(f'topic create {topic} -p 1 -c retention.ms=-1 {flags}')
+            for turn, codec in enumerate(['none', 'zstd', 'lz4', 'gzip']):
+                nodes.cli(
+                    f'produce {topic} -f json -z {codec}' +
+                    ' --transactional-id a' * (turn == 3),
+                    feed=''.join(json.dumps({
+                        'key': f'k{i}', 'value': f'{turn}-{i}',
+                        'timestampMs': TIME_MS + turn % 3 * 10_000 + i * 100,
+                    }) + '\n' for i in range(50)))
+                nodes.cli(f'partition move {topic}:0 --replicas ' + (
+                    '100,101' if turn % 2 else '102,101'))
+            nodes.cli(f'topic trim {topic} --to 7 --yes')
+        nodes.await_eviction('tiered')
+        at = '@2023-11-14T22:13:3'
+        for line in (
+                f'barnabas consume $T -o {at}1Z -e',
+                f'barnabas topic offsets $T -o {at}2Z | cut -c 8- | xargs',
+                "barnabas consume $T -o start -e -f '%o %k %v\\n'",
+                "kcat -C -t $T -e -f '%o %k %s %T\\n'",
+                f'kcat -C -t $T -e -o s@{TIME_MS + 21_050}',
+                'kcat -C -t $T -e -o -60',
+                'barnabas sql "SELECT count(*), sum(_offset) FROM $T"',
+                'barnabas consume $T -g g-$T --from-beginning -e',
+                f'barnabas group seek g-$T --to {at}3Z --yes >&2 && '
+                'barnabas consume $T -g g-$T -e',
+                'barnabas queue create q-$T --topic $T >&2 && '
+                f'barnabas queue reset q-$T --to {at}9Z --yes >&2 && '
+                'barnabas queue work q-$T -e -- cat'):
+            with self.subTest(line):
+                plain, tiered = (nodes.run(f'T={topic}; {line}').stdout
+                                 for topic in ('plain', 'tiered'))
+                self.assertTrue(plain)
+                self.assertEqual(plain, tiered)
+        for words in ('remote check', 'remote verify', 'remote points',
+                      'partition verify tiered'):
+            nodes.cli(words)
+        nodes.await_health()
+        nodes.stop(100)
+        nodes.cli(f'storage verify {nodes.data(100)}')
+
+
+class FaultsTest(SharedCluster):
+
+    def test_an_outage_stops_only_the_reads_of_evicted_records(self):
+        nodes = self.nodes
+        self.evicted('outage')
+        self.store.kill()
+        try:
+            readers = [self.enterContext(clients.Process('reader', words))
+                       for words in (
+                ['barnabas', '-b', nodes.bootstrap(), 'consume', 'outage',
+                 '-o', 'start', '-f', '{"event": "r", "value": "%v"}\\n'],
+                ['kcat', '-b', nodes.bootstrap('kafka'), '-CuE', '-t', 'outage',
+                 '-f', '{"event": "r", "value": "%s"}\\n'])]
+            nodes.run('seq 1001 1100 | barnabas produce outage')
+            nodes.await_finding('REMOTE_UNAVAILABLE')
+            nodes.destroy(101)
+            nodes.start(101)
+            nodes.wait_for('the repair', lambda: (
+                nodes.local_bytes(101, 'outage') and
+                len(nodes.partitions('outage')[0]['partition']['isr']) == 3))
+            self.assertEqual(numbers(1001, 1100),
+                             nodes.cli('consume outage -o 1000 -e').split())
+            self.assertEqual([[], []], [each.events() for each in readers])
+        finally:
+            self.store.restart()
+        for each in readers:
+            each.wait_for('all records',
+                          lambda each=each: len(each.events()) >= 1100, 120)
+            self.assertEqual(numbers(1, 1100),
+                             [event['value'] for event in each.events()])
+        nodes.await_eviction('outage')
+        nodes.await_health()
+
+    def test_damage_is_an_error_and_no_gap(self):
+        nodes = self.nodes
+        name = max(self.objects(self.evicted('damage')),
+                   key=lambda each: len(self.store.get(each)))
+        chunk = self.store.get(name)
+        self.store.put(name, chunk[:99] + bytes([chunk[99] ^ 1]) + chunk[100:])
+        done = nodes.run('barnabas consume damage -o start -e', check=False)
+        self.assertIn(name, done.stderr)
+        self.assertEqual(numbers(1, len(done.stdout.split())),
+                         done.stdout.split())
+        nodes.await_point()
+        self.store.delete(name)
+        done = nodes.run('barnabas remote verify', check=False)
+        self.assertEqual(1, done.returncode)
+        self.assertIn(name, done.stdout + done.stderr)
+        nodes.cli('config set cluster remote.restore.window.ms=1s')
+        nodes.await_finding('REMOTE_DAMAGED')
+        self.store.put(name, chunk)
+        nodes.await_health()
+        self.assertEqual(numbers(1, 1000), nodes.lines('damage'))
+
+    def test_losing_all_replicas_keeps_the_uploaded_records(self):
+        nodes = self.nodes
+        self.evicted('lost', '-r 2')
+        replicas = nodes.partitions('lost')[0]['partition']['replicas']
+        nodes.destroy(*replicas)
+        [other] = set(nodes.brokers) - set(replicas)
+        nodes.await_finding('(?s)BROKER_FENCED.*BROKER_FENCED')
+        nodes.cli(f'partition move lost:0 --replicas {other}')
+        nodes.wait_for('a leader', lambda: nodes.run(
+            'barnabas partition elect lost:0 --unclean --yes --timeout 3s; '
+            'barnabas topic offsets lost --timeout 3s',
+            check=False).returncode == 0)
+        for node in replicas:
+            nodes.start(node)
+        nodes.cli('produce lost', feed='1001\n')
+        self.assertEqual(numbers(1, 1001), nodes.lines('lost'))
+        nodes.cli('cluster confirm-loss --all --yes')
+
+    def test_many_readers_stay_within_the_cache(self):
+        nodes = self.nodes
+        nodes.cli(f'topic create wide -p 1 -r 1 {EVICTING} -c flush=os')
+        nodes.cli('bench produce wide --size 10000 --records 24000')
+        leader = nodes.partitions('wide')[0]['partition']['leader']
+        nodes.cli(f'config set broker/{leader} remote.cache.bytes=16MiB')
+        nodes.await_eviction('wide')
+        nodes.stop(leader)
+        nodes.start(leader)
+        nodes.await_health()
+        with concurrent.futures.ThreadPoolExecutor(24) as pool:
+            read = pool.map(lambda first: nodes.run(
+                f"kcat -C -t wide -o {first} -c 1000 -f '%o ' "
+                '-X queued.max.messages.kbytes=2000').stdout,
+                range(0, 24000, 1000))
+        self.assertEqual(numbers(0, 23999), ''.join(read).split())
+        self.assertLessEqual(
+            nodes.metric(leader, 'barnabas_remote_cache_bytes'), 16 << 20)
+        self.assertLess(memory_mib(nodes.processes[leader].pid, 'VmHWM'), 200)
+
+    def test_retention_covers_both_tiers(self):
+        nodes = self.nodes
+        chunks = set(self.objects(self.evicted('expiring')))
+        nodes.cli('config set cluster remote.restore.window.ms=1s')
+        nodes.cli('topic alter expiring -c retention.ms=1s --yes')
+        nodes.wait_for('the sweep', lambda: not chunks & self.store.names())
+        nodes.cli('topic alter expiring -c retention.ms=1d')
+        nodes.cli('produce expiring', feed='new\n')
+        nodes.await_eviction('expiring')
+        self.assertEqual(['1000'], nodes.lines('expiring', "-f '%o '"))
+
+    def test_settings_cannot_drop_the_history_by_accident(self):
+        nodes = self.nodes
+        topic_id = self.evicted('kept')
+        for setting, message in (
+                ('remote.storage.enable=false', 'delete.on.disable'),
+                ('cleanup.policy=compact', 'cannot become compacted')):
+            self.assertIn(message, nodes.cli(
+                f'topic alter kept -c {setting} --yes 2>&1', check=False))
+        nodes.cli('topic alter kept -c remote.log.copy.disable=true')
+        nodes.cli('produce kept', feed='1001\n')
+        self.assertEqual(numbers(1, 1001), nodes.lines('kept'))
+        nodes.cli('config set cluster remote.restore.window.ms=1s')
+        nodes.cli('topic alter kept -c remote.storage.enable=false '
+                  '-c remote.log.delete.on.disable=true --yes')
+        nodes.wait_for('the sweep', lambda: not self.objects(topic_id))
+        self.assertEqual(['1001'], nodes.lines('kept'))
+
+    def test_the_store_is_empty_without_topics(self):
+        nodes = self.nodes
+        self.evicted('last')
+        nodes.cli(f'topic create keys {EVICTING} -c cleanup.policy=compact')
+        nodes.cli('produce keys -K : --transactional-id a', feed='a:b\n')
+        nodes.await_point()
+        nodes.cli('config set cluster remote.restore.window.ms=1s')
+        nodes.cli('topic delete --yes $(barnabas topic list -o name)')
+        nodes.wait_for('the sweep', lambda: sorted(
+            each.split('/')[0] for each in self.store.names()
+            if '/' in each) == ['claims', 'floors', 'points'])
+
+    def test_a_lost_store_is_replaced_only_on_request(self):
+        url = self.store.section['url']
+        nodes = self.enterContext(Nodes(
+            self.store.section | {'url': url + '1'}, brokers=1)).begin()
+        nodes.cli('config set cluster remote.storage.enable=true segment.ms=1s')
+        nodes.run('seq 9 | barnabas produce a')
+        nodes.wait_for('a chunk',
+                       lambda: 'remoteEnd' in nodes.partitions('a')[0])
+        nodes.await_point()
+        nodes.section['url'] = url + '2'
+        nodes.stop(100)
+        nodes.start(100)
+        nodes.await_finding('REMOTE_UNAVAILABLE')
+        nodes.cli('config set cluster remote.storage.enable=false '
+                  'remote.log.delete.on.disable=true --yes')
+        nodes.wait_for('the check', lambda: 'OK' in nodes.cli(
+            'remote check --columns STATUS', check=False))
+        nodes.cli('config set cluster remote.storage.enable=true')
+        nodes.await_point()
+        nodes.destroy()
+        nodes.start_all()
+        nodes.restore()
+        self.assertEqual(numbers(1, 9), nodes.lines('a'))
+
+    def test_wrong_stores_are_named(self):
+        self.evicted('owned')
+        wrong = self.nodes.folder / 'wrong-keys'
+        wrong.write_text('aws_access_key_id = a\naws_secret_access_key = b\n')
+        cases = [({}, 'belongs to cluster'),
+                 ({'url': f'{wrong}/below'}, 'wrong-keys')]
+        if 'endpoint' in self.store.section:
+            cases[1:] = [
+                ({'endpoint': f'http://127.0.0.1:{self.store.port + 99}'},
+                 '(?i)connect'),
+                ({'credentials': f'file:{wrong}'}, '(?i)key'),
+                ({'url': 's3://absent'}, '(?i)bucket')]
+        for change, pattern in cases:
+            with self.subTest(change), Nodes(self.store.section | change,
+                                             brokers=1) as other:
+                done = other.begin().run('barnabas remote check', check=False)
+                self.assertRegex(done.stderr, pattern)
+                print(done.stderr)
+
+
+if __name__ == '__main__':
+    dev_cluster.main()

@@ -1,0 +1,190 @@
+"""Tests `cluster restore`.
+
+    restore_test.py TRANSACTION_DRIVER BARNABAS BROKER CONTROLLER [TEST…]
+"""
+
+import datetime
+import os
+import sys
+import unittest
+
+from harness import dev_cluster
+from kafka import clients
+from remote import stores
+from remote.nodes import EVICTING, TIERED, Nodes
+
+DRIVER = os.path.realpath(sys.argv.pop(1))
+TELLERS = ('ann', 'bob', 'eve')
+# The test destroys the cluster long before.
+ORDERS = 30_000
+METADATA = ('security acl list', 'security user list -o name', 'schema export',
+            'config describe cluster', 'topic list -o name')
+
+
+def transfers(teller, first, end):
+    """Each moves an amount and commits its order. Some are first aborted."""
+    for order in range(first, end):
+        for last in ('abort', 'commit')[order % 5 > 0:]:
+            yield (f'begin\nsend ledger 0 {teller} {teller}:-{order}\n'
+                   f'send ledger 1 {teller} {teller}:{order}\n'
+                   f'send balances 0 {teller} {teller}:{order}\n'
+                   f'flush {order + 1}\n{last}\n')
+
+
+class RestoreTest(unittest.TestCase):
+
+    def setUp(self):
+        self.store = self.enterContext(stores.chosen())
+        self.old = self.enterContext(Nodes(self.store.section)).begin()
+
+    def empty_nodes(self, **counts):
+        return self.enterContext(Nodes(
+            self.store.section, cluster_id=self.old.cluster_id, **counts))
+
+    def driver(self, nodes, teller, lines=None):
+        words = [DRIVER, nodes.bootstrap(), teller, '600000', 'orders']
+        if lines is not None:
+            path = nodes.folder / teller
+            path.write_text(''.join(lines))
+            words = ['sh', '-c', f'exec "$@" < {path}', 'sh', *words]
+        return self.enterContext(clients.Process(teller, words))
+
+    def open_bank(self):
+        nodes = self.old
+        nodes.cli(f'topic create orders jobs -p 1 {TIERED}')
+        nodes.cli(f'topic create ledger -p 2 {EVICTING}')
+        nodes.cli(f'topic create balances -p 1 {TIERED} -c segment.ms=1s '
+                  '-c cleanup.policy=compact')
+        nodes.run(f"""set -e
+            barnabas config set cluster log.cleaner.backoff.ms=1s
+            seq {ORDERS} | barnabas produce orders
+            barnabas consume orders -g audit --from-beginning -n 10
+            barnabas queue create work --topic jobs
+            echo a | barnabas produce jobs; barnabas queue work work -e -- cat
+            echo b | barnabas produce jobs
+            umask 077; barnabas security user create ops > ops.pw
+            barnabas security acl create --allow User:ops --producer --topic a
+            echo '"int"' > a.avsc; barnabas schema register a-value a.avsc""")
+        self.metadata = list(map(nodes.cli, METADATA))
+        self.tellers = [self.driver(nodes, each, transfers(each, 0, ORDERS))
+                        for each in TELLERS]
+        nodes.wait_for('evicted transfers', lambda: all(
+            int(each.get('localStart', 0)) > 100
+            for each in nodes.partitions('ledger')))
+        self.committed = len(nodes.lines('ledger'))
+        nodes.await_point()
+
+    def check_books(self, nodes):
+        """Returns the next order of each teller."""
+        nodes.wait_for('no open transaction',
+                       lambda: not nodes.cli('txn list --open -o name'))
+        debits, credits = (nodes.run(f'kcat -C -e -t ledger -p {each}')
+                           .stdout.split() for each in (0, 1))
+        balances = dict(each.split(':') for each in nodes.lines('balances'))
+        self.assertGreaterEqual(2 * len(debits), self.committed)
+        positions = {}
+        for teller in TELLERS:
+            driver = self.driver(nodes, teller, ['fetch 1\n'])
+            driver.finish()
+            [count] = driver.events('done')[-1]['result']
+            for sign, entries in (('-', debits), ('', credits)):
+                self.assertEqual(
+                    [f'{teller}:{sign}{order}' for order in range(count)],
+                    [each for each in entries if each.startswith(teller)])
+            self.assertEqual(count - 1, int(balances.get(teller, -1)))
+            positions[teller] = count
+        return positions
+
+    def check_bank(self, nodes):
+        self.assertEqual(self.metadata, list(map(nodes.cli, METADATA)))
+        self.assertIn('User:ops', nodes.cli(
+            'security whoami --user ops '
+            f'--password-file {self.old.folder}/ops.pw'))
+        self.assertEqual('11\n', nodes.cli('consume orders -g audit -n 1'))
+        self.assertEqual('b', nodes.cli('queue work work -e -- cat').strip())
+        before = self.check_books(nodes)
+        for teller, at in before.items():
+            self.driver(nodes, teller, transfers(teller, at, at + 9)).finish()
+        self.assertEqual({teller: at + 9 for teller, at in before.items()},
+                         self.check_books(nodes))
+        nodes.await_eviction('ledger')
+
+    def test_the_bank_survives_the_loss_of_all_disks(self):
+        nodes = self.old
+        self.open_bank()
+        zombie = self.driver(nodes, 'zombie')
+        zombie.process.stdin.write(b'begin\nsend jobs 0 k lost\nflush 1\n')
+        zombie.wait_for('its record', lambda: len(zombie.events('done')) == 2)
+        member = self.enterContext(clients.Process('member', [
+            'kcat', '-b', nodes.bootstrap('kafka'), '-G', 'idle', 'orders',
+            '-X', 'session.timeout.ms=290000', '-X', 'client.id=former']))
+        nodes.wait_for('a member', lambda: 'assigned' in member.log())
+        nodes.await_point()
+        for each in (member, *self.tellers):
+            self.assertIsNone(each.process.poll(), each.log())
+        nodes.destroy()
+        for each in (member, *self.tellers):
+            each.process.kill()
+        nodes.controllers, nodes.brokers = [1, 2, 3], [100, 101, 102, 103]
+        nodes.start_all()
+        print(nodes.restore().stdout)
+        self.assertEqual([], nodes.ask('group describe idle')['members'])
+        zombie.process.stdin.write(b'commit\n')
+        self.assertIn('stop this producer', zombie.first_error())
+        self.check_bank(nodes)
+        nodes.await_health()
+
+    def test_a_restore_fences_the_former_cluster(self):
+        self.open_bank()
+        self.old.cli('config set cluster remote.restore.window.ms=5s')
+        self.metadata = list(map(self.old.cli, METADATA))
+        self.old.await_point()
+        new = self.empty_nodes(brokers=2)
+        new.restore()
+        self.old.await_finding('REMOTE_FOREIGN')
+        self.check_bank(new)
+        self.old.destroy()
+        # The restored cluster has a backup of its own.
+        positions = self.check_books(new)
+        new.await_point()
+        new.destroy()
+        new.brokers = [100]
+        new.start_all()
+        new.restore()
+        self.assertEqual(positions, self.check_books(new))
+
+    def test_a_drill_returns_a_deleted_topic(self):
+        old = self.old
+        old.cli(f'topic create notes -p 1 {EVICTING}')
+        old.cli('topic create cache -p 1')
+        old.run('seq 3 | barnabas produce notes')
+        old.run('seq 5 | barnabas produce cache')
+        old.await_eviction('notes')
+        at = datetime.datetime.fromtimestamp(
+            (old.await_point() + 1) / 1000, datetime.UTC).isoformat(
+                timespec='milliseconds')
+        old.cli('topic delete notes --yes')
+        old.await_point()
+        self.assertIn('already has the data', old.restore(check=False).stderr)
+        drill = self.empty_nodes(brokers=1)
+        self.assertIn('the oldest point',
+                      drill.restore('--at -1h', check=False).stderr)
+        newest = max(each for each in self.store.names() if 'points/' in each)
+        self.store.put(newest, self.store.get(newest)[::-1])
+        self.assertIn('damaged point', drill.restore('--dry-run').stderr)
+        names = self.store.names()
+        self.assertRegex(drill.restore(f'--at {at} --dry-run').stdout,
+                         r'cache +1 +NONE.*\nnotes +1 +ALL')
+        for _ in range(2):
+            drill.restore(f'--at {at} --read-only')
+        drill.run('echo 4 | barnabas produce notes; '
+                  'echo 6 | barnabas produce cache')
+        self.assertEqual(list('1234'), drill.lines('notes'))
+        self.assertEqual(['5'], drill.lines('cache', "-f '%o '"))
+        self.assertEqual(0, drill.metric(
+            100, 'barnabas_remote_requests_total{call="(?:put|delete)"'))
+        self.assertLessEqual(names, self.store.names())
+
+
+if __name__ == '__main__':
+    dev_cluster.main()
