@@ -448,6 +448,12 @@ void Fetcher::OnFetchFailure(FetchLink* link,
     track->stopped = true;
     return Notify(*track, status);
   }
+  if (CodeOf(status) == ErrorCode::kRemoteUnavailable) {
+    const int64_t next = track->progress->next_offset.load();
+    if (std::exchange(track->store_failed_at, next) != next)
+      track->store_failed_since = Now();
+    track->delayed_since = track->store_failed_since;
+  }
   ReportDelay(track, status);
   const std::optional<BackoffRange> delay =
       view_.OnRefused(track->partition.topic, track->partition.partition,

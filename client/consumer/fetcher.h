@@ -112,6 +112,10 @@ class Fetcher final : public FetchLinkEvents {
     // Time since which it has no session, and time of the last report.
     std::optional<absl::Duration> delayed_since;
     absl::Duration delay_reported = -absl::InfiniteDuration();
+    // The offset at which the object store last failed. Each new session there
+    // begins well and then fails, so it does not end the delay.
+    std::optional<int64_t> store_failed_at;
+    absl::Duration store_failed_since;
   };
   using SessionKey = std::pair<FetchLink*, uint32_t>;
 
