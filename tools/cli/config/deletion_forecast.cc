@@ -24,6 +24,8 @@ constexpr const char* kCleanupKeys[] = {"cleanup.policy", "retention.ms",
                                         "retention.bytes",
                                         "min.compaction.lag.ms"};
 
+constexpr char kRemoteKey[] = "remote.storage.enable";
+
 using CleanupValues = std::map<std::string, std::string>;
 
 // The limits beyond which brokers delete records. An absent limit deletes none.
@@ -57,12 +59,17 @@ CleanupLimits Tightened(const CleanupLimits& before, CleanupLimits after) {
 
 // Describes the defaults of the cluster if `topic` is empty.
 absl::StatusOr<v1::DescribeConfigResponse> DescribeCleanup(
-    client::Admin& admin, const std::string& topic) {
+    client::Admin& admin, const v1::AlterConfig& change,
+    const std::string& topic) {
   v1::DescribeConfigRequest request;
   request.mutable_scope()->set_kind(topic.empty() ? v1::SCOPE_KIND_CLUSTER
                                                   : v1::SCOPE_KIND_TOPIC);
   request.mutable_scope()->set_name(topic);
   for (const char* key : kCleanupKeys) request.add_keys(key);
+  // Earlier brokers do not know this key.
+  for (const v1::SettingValue& each : change.settings()) {
+    if (each.key() == kRemoteKey) request.add_keys(kRemoteKey);
+  }
   return admin.DescribeConfig(request);
 }
 
@@ -87,7 +94,7 @@ absl::StatusOr<std::string> ValueAfter(client::Admin& admin,
   }
   if (of_cluster) return current.default_value();
   if (!own) return current.value();
-  ASSIGN_OR_RETURN(const auto defaults, DescribeCleanup(admin, ""));
+  ASSIGN_OR_RETURN(const auto defaults, DescribeCleanup(admin, change, ""));
   for (const v1::DescribedSetting& inherited : defaults.settings()) {
     if (inherited.key() == current.key()) return inherited.value();
   }
@@ -255,11 +262,37 @@ DeletionForecast ForecastOf(const std::string& topic, const CleanupTally& tally,
   return forecast;
 }
 
+bool MayEndTiering(const v1::SettingValue& setting) {
+  return setting.key() == kRemoteKey &&
+         !absl::EqualsIgnoreCase(setting.value(), "true");
+}
+
+// Counts the evicted records of a topic whose tiering ends.
+absl::StatusOr<DeletionForecast> ForecastEvicted(client::Admin& admin,
+                                                 const std::string& topic) {
+  v1::ListOffsetsRequest request;
+  request.mutable_topic()->set_name(topic);
+  ASSIGN_OR_RETURN(const auto reply, admin.leaders().ListOffsets(request));
+  DeletionForecast forecast{.topic = topic};
+  for (const v1::PartitionOffsets& each : reply.partitions()) {
+    if (each.has_error()) return FromProto(each.error());
+    forecast.stored += each.high_watermark() - each.log_start();
+    if (each.has_local_start())
+      forecast.records += each.local_start() - each.log_start();
+  }
+  forecast.estimated = true;
+  forecast.message = absl::StrCat(
+      "topic ", topic, ": this change deletes about ",
+      CountText(forecast.records), " of ", CountText(forecast.stored),
+      " records, which are only in the object store.");
+  return forecast;
+}
+
 absl::StatusOr<DeletionForecast> ForecastTopic(client::Admin& admin,
                                                const v1::AlterConfig& change,
                                                const std::string& topic,
                                                absl::Time now) {
-  const auto described = DescribeCleanup(admin, topic);
+  const auto described = DescribeCleanup(admin, change, topic);
   if (absl::IsNotFound(described.status())) return DeletionForecast();
   RETURN_IF_ERROR(described.status());
   CleanupValues before;
@@ -275,6 +308,10 @@ absl::StatusOr<DeletionForecast> ForecastTopic(client::Admin& admin,
       TallyRecords(admin, topic, limits, current.compaction_lag_ms.has_value(),
                    absl::ToUnixMillis(now)));
   DeletionForecast forecast = ForecastOf(topic, tally, limits);
+  if (before[kRemoteKey] == "true" && after[kRemoteKey] != "true") {
+    ASSIGN_OR_RETURN(DeletionForecast evicted, ForecastEvicted(admin, topic));
+    if (evicted.records > forecast.records) return evicted;
+  }
   if (forecast.records == 0) return forecast;
   v1::DescribeTopicRequest request;
   request.mutable_topic()->set_name(topic);
@@ -307,7 +344,8 @@ bool MayDeleteRecords(const v1::AlterConfig& change) {
                      [](const v1::SettingValue& setting) {
                        return std::count(std::begin(kCleanupKeys),
                                          std::end(kCleanupKeys),
-                                         setting.key()) > 0;
+                                         setting.key()) > 0 ||
+                              MayEndTiering(setting);
                      });
 }
 
