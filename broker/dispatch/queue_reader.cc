@@ -13,6 +13,7 @@
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
+#include "storage/remote/remote_reader.h"
 
 namespace barnabas::broker {
 namespace {
@@ -67,7 +68,8 @@ void AddAcquired(Offset offset, int32_t count, AcquiredBatches* answer) {
 
 bool IsMalformedBatch(const absl::Status& status) {
   return CodeOf(status) == ErrorCode::kCorruptRecord &&
-         !IsConfirmedDamage(status) && OffsetRangeOf(status).has_value();
+         !IsConfirmedDamage(status) && !remote::IsStoreDamage(status) &&
+         OffsetRangeOf(status).has_value();
 }
 
 bool QueueReader::Filling::Fits(int64_t size) {

@@ -111,12 +111,14 @@ absl::StatusOr<std::shared_ptr<RemoteTier::Slice>> RemoteTier::ReadBlock(
   const auto slice = std::make_shared<Slice>();
   loaded.reader->Read(
       loaded.manifest, {from, bytes_max, blocks_ahead},
-      [this, from, owner = partition_->weak_from_this(),
-       weak = std::weak_ptr(slice)](
+      [this, from, reader = loaded.reader, key = partition_->key(),
+       owner = partition_->weak_from_this(), weak = std::weak_ptr(slice)](
           const absl::StatusOr<remote::RemoteReader::Batches>& batches) {
         if (const auto awaited = weak.lock()) {
           awaited->batches = batches;
           awaited->ready = true;
+        } else if (batches.ok()) {
+          reader->Keep(key, from, *batches);
         }
         if (const auto alive = owner.lock())
           OnDownloaded(from, batches.status());

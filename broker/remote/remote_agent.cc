@@ -118,6 +118,7 @@ void RemoteAgent::Tick() {
   TickReplicas();
   if (context_.Now() >= check_at_) CheckStore();
   cuts_.Tick();
+  context_.archive().reader().Tick();
   const bool keeps =
       IsKeeper() && (has_tiered_topics_ || context_.access().ok());
   points_.Tick(keeps);

@@ -13,6 +13,19 @@ namespace {
 
 using HeldOrError = absl::StatusOr<BlockCache::Held>;
 
+constexpr char kStoreDamagePayload[] = "barnabas/store-damage";
+
+// The range lets a reader skip the damage on request.
+absl::Status ForOffsets(absl::Status error, OffsetRange range) {
+  if (CodeOf(error) != ErrorCode::kCorruptRecord) return error;
+  error = WithOffsetRange(
+      WithContext(error, absl::StrCat("the offsets [", range.begin.value(),
+                                      ", ", range.end.value(), ")")),
+      range);
+  error.SetPayload(kStoreDamagePayload, absl::Cord());
+  return error;
+}
+
 BlockCache::Piece IndexPiece(const TopicPartition& key, const ObjectRef& ref) {
   return {ref.NameIn(key), ref.IndexRange(),
           [ref](std::string_view bytes) { return ref.HasIndex(bytes); }};
@@ -72,6 +85,10 @@ RemoteReader::TimeResult ScanBlock(const BlockEntry& entry,
 
 }  // namespace
 
+bool IsStoreDamage(const absl::Status& status) {
+  return status.GetPayload(kStoreDamagePayload).has_value();
+}
+
 void RemoteReader::LoadManifest(
     const TopicPartition& key, const ObjectRef& ref,
     const std::function<void(const absl::StatusOr<Manifest>&)>& done) {
@@ -103,7 +120,8 @@ void RemoteReader::Locate(Search search) {
 void RemoteReader::Descend(const Search& search, const ManifestEntry& entry,
                            bool is_page) {
   const auto next = [=, this](const HeldOrError& bytes) {
-    if (!bytes.ok()) return search.done(bytes.status());
+    if (!bytes.ok())
+      return search.done(ForOffsets(bytes.status(), {search.from, entry.end}));
     const absl::Status status = is_page ? OnPage(search, entry, **bytes)
                                         : OnIndex(search, entry, **bytes);
     if (!status.ok())
@@ -163,21 +181,42 @@ void RemoteReader::Read(
                   "seek to an offset in the range"),
         range));
   }
+  const auto answer = [=](const BlockEntry& entry, const HeldOrError& block) {
+    if (!block.ok())
+      return done(ForOffsets(block.status(), {request.from, entry.end}));
+    auto slice = SliceBlock(entry, **block, request.from, request.bytes_max);
+    if (!slice.ok()) return done(slice.status());
+    done(Batches{*std::move(slice), *block, entry});
+  };
+  absl::ReleasableMutexLock lock(&mutex_);
+  const auto kept = kept_.extract({manifest->key, request.from});
+  lock.Release();
+  if (!kept.empty()) return answer(kept.mapped().entry, kept.mapped().block);
   const auto read = [=, this](const absl::StatusOr<Located>& located) {
     if (!located.ok()) return done(located.status());
     const BlockEntry entry = located->blocks.front();
-    cache_->Get(
-        BlockPiece(located->chunk, entry), [=](const HeldOrError& block) {
-          if (!block.ok()) return done(block.status());
-          auto slice =
-              SliceBlock(entry, **block, request.from, request.bytes_max);
-          if (!slice.ok()) return done(slice.status());
-          done(Batches{*std::move(slice), *block});
-        });
+    cache_->Get(BlockPiece(located->chunk, entry),
+                std::bind_front(answer, entry));
     ReadAhead(manifest, *located, 1,
               std::min(request.blocks_ahead, kBlocksAheadMax));
   };
   Locate({.manifest = manifest, .from = request.from, .done = read});
+}
+
+void RemoteReader::Keep(const TopicPartition& key, Offset from,
+                        const Batches& batches) {
+  const absl::MutexLock lock(&mutex_);
+  kept_.insert({{key, from}, {batches.block, batches.entry}});
+}
+
+void RemoteReader::Tick() {
+  std::vector<BlockCache::Held> released;
+  const absl::MutexLock lock(&mutex_);
+  for (auto& [place, kept] : kept_) {
+    if (++kept.ticks == kKeptTicks) released.push_back(std::move(kept.block));
+  }
+  std::erase_if(kept_,
+                [](const auto& each) { return each.second.block == nullptr; });
 }
 
 void RemoteReader::ReadAhead(const SharedManifest& manifest,

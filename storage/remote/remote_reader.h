@@ -11,10 +11,12 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 
 #include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
 #include "storage/env/event_loop.h"
 #include "storage/log/partition_log.h"
 #include "storage/remote/block_cache.h"
@@ -23,9 +25,14 @@
 
 namespace barnabas::remote {
 
+// Whether the error names offsets whose object is missing or damaged. Unlike a
+// malformed batch, it may be repaired.
+bool IsStoreDamage(const absl::Status& status);
+
 class RemoteReader {
  public:
   static constexpr int kBlocksAheadMax = 32;
+  static constexpr int kKeptTicks = 5;
 
   using SharedManifest = std::shared_ptr<const Manifest>;
   struct Request {
@@ -37,6 +44,7 @@ class RemoteReader {
   struct Batches : BlockSlice {
     // It keeps `bytes` valid.
     BlockCache::Held block;
+    BlockEntry entry;
   };
   using TimeResult =
       absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>>;
@@ -56,6 +64,12 @@ class RemoteReader {
   // Returns batches of one block, as SliceBlock does.
   void Read(const SharedManifest& manifest, const Request& request,
             const std::function<void(const absl::StatusOr<Batches>&)>& done);
+
+  // Keeps the block of a finished read until that read is repeated, or for
+  // kKeptTicks calls of Tick. With a full cache, the next download would
+  // otherwise replace it before its reader returns.
+  void Keep(const TopicPartition& key, Offset from, const Batches& batches);
+  void Tick();
 
   // These equal PartitionLog::FindTime for the offsets from `start` on.
   void FindTime(const SharedManifest& manifest, Offset start,
@@ -99,6 +113,16 @@ class RemoteReader {
 
   BlockCache* const cache_;
   env::WorkerPool* const workers_;
+
+  struct Kept {
+    BlockCache::Held block;
+    BlockEntry entry;
+    int ticks = 0;
+  };
+  // No block is released while it is held, because that may run callbacks.
+  absl::Mutex mutex_;
+  std::map<std::pair<TopicPartition, Offset>, Kept> kept_
+      ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace barnabas::remote
