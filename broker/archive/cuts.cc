@@ -20,6 +20,11 @@ std::map<TopicPartition, const Cut*> CutsOf(const Point& point) {
   return cuts;
 }
 
+bool HasRecords(const Cut& cut) {
+  return cut.coverage() != Cut::COVERAGE_UNSPECIFIED ||
+         !cut.remote().manifest().empty() || !cut.pieces().empty();
+}
+
 bool IsValid(const Point& point) {
   for (const Cut& cut : point.partitions()) {
     const std::string& manifest = cut.remote().manifest();

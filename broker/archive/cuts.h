@@ -19,6 +19,8 @@ using Cut = internal::v1::PartitionCut;
 using Objects = std::map<std::string, int64_t>;
 
 TopicPartition KeyOf(const Cut& cut);
+// Whether the partition is backed up, or keeps an earlier backup.
+bool HasRecords(const Cut& cut);
 // The result refers to `point`.
 std::map<TopicPartition, const Cut*> CutsOf(const Point& point);
 // Whether it has a known format, and all its pieces lie in its bundles.

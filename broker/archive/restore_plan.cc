@@ -41,8 +41,7 @@ absl::Status PlaceTopic(const RestoreInputs& inputs, uint64_t seed,
 
 void RestoreCut(const Cut& cut, int64_t version, image::DeltaState& state) {
   const TopicPartition key = KeyOf(cut);
-  const bool has_records = cut.coverage() != Cut::COVERAGE_UNSPECIFIED ||
-                           !cut.remote().manifest().empty();
+  const bool has_records = HasRecords(cut);
   state.ChangeTopic(key.topic).partitions[cut.partition()].log_start =
       Offset(has_records ? cut.start() : cut.end());
   if (!has_records && cut.remote().version() == 0) return;

@@ -115,6 +115,12 @@ PartitionSettings SettingsOf(const image::ClusterImage& image,
   if (tiering.HasLocalRetention()) {
     // Evicted files must not fill the disk. With 0, the loop would remove them.
     settings.log.file_delete_delay_ms = 1;
+    // Only whole segments are evicted, and a full disk must have some.
+    settings.log.segment_bytes = std::min<int64_t>(
+        settings.log.segment_bytes,
+        tiering.local_bytes < 0
+            ? 64 * kMiB
+            : std::clamp<int64_t>(tiering.local_bytes / 2, kMiB, 64 * kMiB));
     if (tiering.local_ms >= 0)
       settings.log.segment_open_ms_max =
           std::min(settings.log.segment_open_ms_max, tiering.local_ms);

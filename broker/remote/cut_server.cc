@@ -1,6 +1,7 @@
 #include "broker/remote/cut_server.h"
 
 #include "broker/remote/bundle_writer.h"
+#include "metadata/config/effective.h"
 #include "proto/types/internal_topics.h"
 
 namespace barnabas::broker {
@@ -51,9 +52,14 @@ RemoteAnswer CutServer::Report(const CutCall& call) {
     const auto now = partition->Serve(std::nullopt);
     if (!now.ok() || !now->end_known) continue;
     // With too few in-sync replicas, it may not know what earlier leaders have
-    // committed.
+    // committed, or may even lack that.
+    const image::PartitionState& state = *image.FindPartition(key);
     const auto earlier = partition->EndOfEpoch(now->epoch.Plus(-1));
-    if (earlier.has_value() && now->high_watermark < earlier->second) continue;
+    if (std::ssize(state.isr) <
+            config::MinInSync(partition->settings().min_insync_replicas,
+                              state) ||
+        (earlier.has_value() && now->high_watermark < earlier->second))
+      continue;
     archive::Cut& cut = *answer.add_partitions();
     cut.set_topic_id(key.topic.ToString());
     cut.set_partition(key.partition.value());

@@ -36,17 +36,28 @@ absl::Status Evict(Partition& partition, const Eviction& eviction,
       if (active >= *eviction.early_bytes)
         log->cleaning().RollActive(log::RollWhen::kAlways).IgnoreError();
     }
-    // After a loss, this log may have other records than the store.
+    // A log that is behind or has lost records may have other records than the
+    // store.
     const RemoteRange remote = partition.remote();
-    if (!remote.IsReachedBy(*log)) return absl::OkStatus();
-    ASSIGN_OR_RETURN(const log::RetentionOutcome outcome,
-                     log->AdvanceStart(KeptBy(settings, eviction.now_ms),
-                                       std::min({eviction.limit, remote.end,
-                                                 high_watermark})));
-    if (outcome.end == outcome.begin) return absl::OkStatus();
+    if (!remote.IsReachedBy(*log)) {
+      const auto manifest = partition.tier().manifest();
+      if (manifest == nullptr) return absl::OkStatus();
+      high_watermark = std::min(high_watermark, EndOfUploaded(*log, *manifest));
+    }
+    const Offset limit = std::min({eviction.limit, remote.end, high_watermark});
+    RETURN_IF_ERROR(
+        log->AdvanceStart(KeptBy(settings, eviction.now_ms), limit).status());
+    if (eviction.aged_end > log->facts().log_start) {
+      settings.retention_bytes = 0;
+      RETURN_IF_ERROR(log->AdvanceStart(KeptBy(settings, eviction.now_ms),
+                                        std::min(limit, eviction.aged_end))
+                          .status());
+    }
+    const Offset start = log->facts().log_start;
+    if (start == facts.log_start) return absl::OkStatus();
     partition.leader()->OnLogStartAdvanced();
     VLOG(1) << "Partition " << partition.key()
-            << " has evicted the offsets below " << outcome.end;
+            << " has evicted the offsets below " << start;
     return absl::OkStatus();
   });
 }

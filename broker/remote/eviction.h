@@ -20,6 +20,9 @@ struct Eviction {
   // The local retention. Negative values leave only that of the topic.
   int64_t local_ms = -1;
   int64_t local_bytes = -1;
+  // The records below it were uploaded `local_ms` ago, whatever their
+  // timestamps are.
+  Offset aged_end{0};
   // It is set while the disk is nearly full. The older half of the log then
   // goes, and an active segment of this size is closed.
   std::optional<int64_t> early_bytes = std::nullopt;

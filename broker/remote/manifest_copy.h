@@ -34,6 +34,8 @@ class ManifestCopy : public std::enable_shared_from_this<ManifestCopy> {
   Shared Find(const std::string& ref) const;
   // The chunks of the first page. It is empty until they are downloaded.
   const remote::ManifestEntries& FirstPage();
+  // That of the log.
+  std::string Directory() const;
 
  private:
   struct Known {
@@ -41,7 +43,6 @@ class ManifestCopy : public std::enable_shared_from_this<ManifestCopy> {
     Shared manifest;
   };
 
-  std::string Directory() const;
   // Continues with the last of `peers` unless `bytes` are the manifest.
   void OnBytes(const std::string& ref, const std::string& bytes,
                std::vector<BrokerId> peers);

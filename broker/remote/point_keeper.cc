@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "metadata/config/effective.h"
+#include "metadata/config/tiering.h"
 #include "metadata/image/snapshot_bytes.h"
 #include "proto/types/backoff.h"
 #include "proto/types/error.h"
@@ -21,10 +22,7 @@ constexpr char kPointProblem[] = "the backup gets no complete point";
 
 bool HasBackups(const archive::Point& point) {
   return std::any_of(point.partitions().begin(), point.partitions().end(),
-                     [](const Cut& each) {
-                       return each.coverage() != Cut::COVERAGE_UNSPECIFIED ||
-                              !each.remote().manifest().empty();
-                     });
+                     archive::HasRecords);
 }
 
 std::string NameOfCut(const image::ClusterImage& image, const Cut& cut) {
@@ -190,11 +188,18 @@ absl::Status PointKeeper::Plan(const image::ClusterImage& image) {
           source.end() < remote.restored_end())
         status.Update(
             NotYet(NameOfCut(image, cut) + " is still being restored"));
-      if (!backed_up) continue;
+      if (!backed_up) {
+        // With remote.log.copy.disable, the backup keeps what it has.
+        if (earlier[key] != nullptr && !earlier[key]->pieces().empty() &&
+            config::IsTiered(image, topic))
+          PlanPieces(state, earlier[key], lag_max_ms, &cut);
+        continue;
+      }
       cut.set_coverage(known ? Cut::COVERAGE_COMPLETE : Cut::COVERAGE_PARTIAL);
       if (!known)
-        attempt.lack.Update(NotYet("no leader has reported the end of " +
-                                   NameOfCut(image, cut)));
+        attempt.lack.Update(NotYet(
+            "no leader with enough in-sync replicas has reported the end of " +
+            NameOfCut(image, cut)));
       PlanPieces(state, earlier[key], lag_max_ms, &cut);
     }
   });

@@ -122,7 +122,8 @@ void RemoteAdmin::Verify(const Done<v1::VerifyRemoteResponse>& done) {
                            "the cluster has no point yet",
                            "barnabas remote status"));
     const auto answer =
-        [=](const absl::StatusOr<archive::Archive::Verified>& verified) {
+        [=, this](const absl::StatusOr<archive::Archive::Verified>& verified) {
+          context_->sweep_wanted = true;
           if (!verified.ok()) return end(verified.status());
           v1::VerifyRemoteResponse response;
           *response.mutable_point() = ToMessage(*name);

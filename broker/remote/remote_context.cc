@@ -17,14 +17,15 @@ namespace barnabas::broker {
 
 std::set<TopicId> BackedUpTopics(const image::ClusterImage& image) {
   std::set<TopicId> topics;
+  bool tiered = false;
   image.ForEachTopic([&](const image::TopicState& each) {
-    if (config::IsTiered(image, each) &&
-        config::TieringOf(image, each).IsBackedUp())
-      topics.insert(each.id);
+    if (!config::IsTiered(image, each)) return;
+    tiered = true;
+    if (config::TieringOf(image, each).IsBackedUp()) topics.insert(each.id);
   });
   for (const char* name : {kOffsetsTopic, kTransactionsTopic}) {
     const image::TopicState* const topic = image.FindTopic(name);
-    if (topic != nullptr && !topics.empty()) topics.insert(topic->id);
+    if (topic != nullptr && tiered) topics.insert(topic->id);
   }
   return topics;
 }

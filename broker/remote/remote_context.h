@@ -108,6 +108,9 @@ class RemoteContext : public RemoteDeps {
   void Await(std::function<bool()> condition, std::function<void()> done,
              int polls = 0);
 
+  // A verification has ended, so the next sweep should update the health now.
+  bool sweep_wanted = false;
+
   // For remote.upload.max.bytes.per.second.
   void ChargeUpload(int64_t bytes);
   absl::Duration UploadDelay() const { return uploads_paid_ - Now(); }

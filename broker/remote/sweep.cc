@@ -17,6 +17,13 @@ constexpr char kSweepProblem[] = "old objects are not deleted";
 constexpr char kMissingProblem[] = "the store is damaged";
 constexpr size_t kDeletionsAtOnce = 8;
 
+std::string OwnerText(const image::ClusterImage& image,
+                      const std::string& name) {
+  const image::TopicState* const topic = image.FindTopic(
+      TopicId::Parse(name.substr(0, name.find('/'))).value_or(TopicId()));
+  return topic == nullptr ? "" : " of topic " + topic->name;
+}
+
 }  // namespace
 
 int64_t Sweep::WindowMs() const {
@@ -62,6 +69,8 @@ void Sweep::Tick(bool is_keeper) {
   if (failures_ > 0)
     pause = DoubledDelay({absl::Milliseconds(500), pause}, failures_);
   const std::string point = context_->image().remote_store().point();
+  if (std::exchange(context_->sweep_wanted, false))
+    ended_ = -absl::InfiniteDuration();
   if (context_->Now() < ended_ + pause || !context_->MayWrite() ||
       point.empty())
     return;
@@ -79,7 +88,8 @@ void Sweep::FindMissing(const std::string& point) {
         if (damage.ok() && missing_ > 0) {
           damage = remote::DamagedObject(absl::StrCat(
               "it lacks ", missing_, " of ", verified->objects,
-              " objects, such as ", verified->missing.begin()->first));
+              " objects, such as ", verified->missing.begin()->first,
+              OwnerText(context_->image(), verified->missing.begin()->first)));
           const auto bundle = verified->missing.lower_bound("bundles/");
           if (bundle != verified->missing.end() &&
               bundle->first.starts_with("bundles/"))

@@ -8,6 +8,8 @@
 #include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/log/format.h"
+#include "storage/log/offset_file.h"
 
 namespace barnabas::broker {
 
@@ -72,7 +74,15 @@ absl::StatusOr<BrokerId> TieredReplica::ChooseWitness(
   if (state.replicas.size() - state.adding.size() <= 1) return context_->self;
   std::vector<BrokerId> followers = state.isr;
   std::erase(followers, context_->self);
-  if (followers.empty()) return NotYet("no in-sync follower can check it");
+  if (followers.empty()) {
+    // Followers with full disks get space only after an upload.
+    followers = UnfencedBrokers(context_->image());
+    std::erase_if(followers, [&](BrokerId id) {
+      return id == context_->self ||
+             std::count(state.replicas.begin(), state.replicas.end(), id) == 0;
+    });
+  }
+  if (followers.empty()) return NotYet("no follower can check it");
   return followers[context_->Draw() % followers.size()];
 }
 
@@ -117,6 +127,11 @@ void TieredReplica::BeginEviction(const image::PartitionState& state,
   if (evicts && context_->MayWrite()) {
     eviction.local_ms = tiering.local_ms;
     eviction.local_bytes = tiering.local_bytes;
+    if (tiering.local_ms >= 0 &&
+        context_->Now() - marked_at_ >= absl::Milliseconds(tiering.local_ms)) {
+      eviction.aged_end = std::exchange(marked_end_, eviction.limit);
+      marked_at_ = context_->Now();
+    }
     const DiskGuard::Facts disk = context_->disk == nullptr
                                       ? DiskGuard::Facts()
                                       : context_->disk->facts();
@@ -170,9 +185,11 @@ void TieredReplica::BeginRemoval(const image::ClusterImage& image) {
   const auto ask = [this, self, state, evicted](size_t i,
                                                 const archive::Done& done) {
     RemoteCall call = CallFor(state.leader_epoch);
-    call.set_local_start(true);
+    call.set_positions(true);
     context_->Call(state.isr[i], call, 0,
                    [=](const absl::StatusOr<RemoteAnswer>& answer) {
+                     if (answer.ok() && answer->evicts())
+                       return done(NotYet("a replica still evicts"));
                      if (answer.ok())
                        *evicted = std::max(*evicted, answer->local_start());
                      done(answer.status());
@@ -243,7 +260,8 @@ absl::Status TieredReplica::BeginUpload(const image::ClusterImage& image,
         "topic trim");
   }
   const image::PartitionState& state = *image.FindPartition(partition_->key());
-  ASSIGN_OR_RETURN(const BrokerId witness, ChooseWitness(state));
+  ASSIGN_OR_RETURN(BrokerId witness, ChooseWitness(state));
+  if (from < clean_end_) witness = context_->self;
   if (!context_->MayWrite() || slots_->uploads >= kChunksAtOnce ||
       context_->UploadDelay() > absl::ZeroDuration())
     return absl::OkStatus();
@@ -251,16 +269,36 @@ absl::Status TieredReplica::BeginUpload(const image::ClusterImage& image,
   upload_at_ = absl::InfiniteDuration();
   view.producer_expiration_ms = std::min(
       partition_->settings().log.producer_expiration_ms, context_->WallMs());
+  if (std::count(state.isr.begin(), state.isr.end(), witness) > 0) {
+    Write(view, witness, state.leader_epoch);
+    return absl::OkStatus();
+  }
+  RemoteCall call = CallFor(state.leader_epoch);
+  call.set_positions(true);
+  context_->Call(witness, call, 0,
+                 [=, self = shared_from_this(), epoch = state.leader_epoch](
+                     const absl::StatusOr<RemoteAnswer>& answer) mutable {
+                   if (!answer.ok()) return self->EndUpload(answer.status());
+                   if (answer->stable_end() <= from.value())
+                     return self->EndUpload(
+                         NotYet("no follower has the records to check"));
+                   view.high_watermark = std::min(view.high_watermark,
+                                                  Offset(answer->stable_end()));
+                   self->Write(view, witness, epoch);
+                 });
+  return absl::OkStatus();
+}
+
+void TieredReplica::Write(const remote::ReplicaView& view, BrokerId witness,
+                          LeaderEpoch epoch) {
   context_->uploads().Write(
       view, context_->Draw(),
       context_->On(
           [this, self = shared_from_this(), witness,
-           epoch = state.leader_epoch](
-              const absl::StatusOr<remote::Uploads::Outcome>& written) {
+           epoch](const absl::StatusOr<remote::Uploads::Outcome>& written) {
             written.ok() ? AskWitness(witness, epoch, *written)
                          : EndUpload(written.status());
           }));
-  return absl::OkStatus();
 }
 
 void TieredReplica::AskWitness(BrokerId witness, LeaderEpoch epoch,
@@ -300,11 +338,31 @@ void TieredReplica::EndUpload(const absl::Status& status) {
     const bool lasts = CodeOf(status) == ErrorCode::kCorruptLog;
     upload_at_ +=
         DoubledDelay({kPause / 5, (lasts ? 3600 : 8) * kPause}, failures_++);
+    if (lasts) AskCleanEnds();
     return VerifyLog(status);
   }
   failures_ = 0;
   waiting_since_.reset();
   slots_->on_free();
+}
+
+void TieredReplica::AskCleanEnds() {
+  const image::ClusterImage image = context_->image();
+  const image::PartitionState* const state =
+      image.FindPartition(partition_->key());
+  if (state == nullptr) return;
+  RemoteCall call = CallFor(state->leader_epoch);
+  call.set_positions(true);
+  for (const BrokerId each : state->replicas) {
+    // The next failed upload asks again.
+    context_->Call(each, call, 0,
+                   [self = shared_from_this()](
+                       const absl::StatusOr<RemoteAnswer>& answer) {
+                     if (answer.ok())
+                       self->clean_end_ = std::max(self->clean_end_,
+                                                   Offset(answer->clean_end()));
+                   });
+  }
 }
 
 void TieredReplica::VerifyLog(const absl::Status& error) {
@@ -335,10 +393,19 @@ void TieredReplica::Serve(const RemoteCall& call, const RemoteReply& reply) {
   const auto now = partition_->Serve(LeaderEpoch(call.leader_epoch()),
                                      ReadFrom::kAnyReplica);
   if (!now.ok()) return done(now.status());
-  if (call.has_local_start()) {
-    if (partition_->tier().evicts()) return done(NotYet("it still evicts"));
+  if (call.has_positions()) {
+    answer.set_evicts(partition_->tier().evicts());
+    answer.set_stable_end(now->stable_end.value());
     answer.set_local_start(now->local_start.value());
-    return reply(answer);
+    return context_->RunOnWorker([answer, files = context_->files,
+                                  directory = copy_->Directory(),
+                                  end = context_->On(reply)]() mutable {
+      const auto clean_end =
+          log::ReadOffsetFile(files, directory, log::kCleanEndFileName);
+      if (!clean_end.ok()) return end(clean_end.status());
+      answer.set_clean_end(clean_end->value_or(Offset(0)).value());
+      end(answer);
+    });
   }
   if (call.has_expire()) {
     const Offset end =

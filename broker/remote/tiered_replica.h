@@ -70,9 +70,12 @@ class TieredReplica : public std::enable_shared_from_this<TieredReplica> {
   bool IsChunkDue(const remote::ReplicaView& view);
   absl::Status BeginUpload(const image::ClusterImage& image,
                            const config::Tiering& tiering);
+  void Write(const remote::ReplicaView& view, BrokerId witness,
+             LeaderEpoch epoch);
   void AskWitness(BrokerId witness, LeaderEpoch epoch,
                   const remote::Uploads::Outcome& written);
   void EndUpload(const absl::Status& status);
+  void AskCleanEnds();
   void Witness(const RemoteCall& call, const archive::Done& done);
   void Commit(int32_t epoch, LogIndex previous,
               const remote::Uploads::Outcome& checked,
@@ -94,6 +97,12 @@ class TieredReplica : public std::enable_shared_from_this<TieredReplica> {
   std::optional<absl::Duration> due_since_;
   // The log was too short for a chunk when its stable records ended here.
   Offset measured_end_;
+  // The store had the records below this offset at that time.
+  Offset marked_end_{0};
+  absl::Duration marked_at_ = -absl::InfiniteDuration();
+  // The topic was once compacted below this offset. Replicas differ there, so
+  // the leader checks its own chunks.
+  Offset clean_end_{0};
   int failures_ = 0;
   bool stopped_ = false;
 };

@@ -40,10 +40,8 @@ absl::Status CheckManifest(const image::ClusterImage& image,
   }
   if (!tiering.enabled || tiering.compacts || image.remote_store().read_only())
     return RemoteRefused("the topic has no uploads");
-  if (!Contains(state.isr, witness) ||
-      (witness == state.leader &&
-       state.replicas.size() - state.adding.size() > 1))
-    return RemoteRefused("the witness is no in-sync follower",
+  if (!Contains(state.replicas, witness))
+    return RemoteRefused("the witness is no replica",
                          ErrorCode::kIneligibleReplica);
   if (next.stamp() < before.version() || next.end() < before.end())
     return RemoteRefused("the manifest is older than the committed one");

@@ -25,7 +25,7 @@ from replicated_cluster import TOPIC, running_cluster
 from replicated_faults import COMBINATIONS, Faults, nodes_of
 from transaction_workload import DriverEndedError, ask
 
-SMALL_DISKS = ('small_disks', 'all')
+SMALL_DISKS = [('small_disks', 'follower'), ('small_disks', 'all')]
 SMALL_DISK_BYTES = 64 << 20
 RECORD_BYTES = 10_000
 TWINS = ('plain', 'tiered')
@@ -48,7 +48,7 @@ def fill_small_disks(cluster):
     count = 10 * len(BROKERS) * SMALL_DISK_BYTES // RECORD_BYTES
     # Only the lack of space makes the brokers evict.
     cluster.create_topic(1, flush='os', remote_storage_enable='true',
-                         local_retention_ms='1d')
+                         local_retention_ms='1d', segment_bytes=4 << 20)
     call(cluster, 'bench', 'produce', TOPIC, f'--records={count}',
          f'--size={RECORD_BYTES}')
     assert call(cluster, 'kcat', '-Ce', '-t', TOPIC, '-X', 'check.crcs=true',
@@ -57,6 +57,24 @@ def fill_small_disks(cluster):
                 f'SELECT count(*), sum(length(_value)) FROM {TOPIC}')
     assert sums[-1] == f'{count},{count * RECORD_BYTES}', sums
     return f'{count * RECORD_BYTES >> 20} MiB written and read'
+
+
+def fill_followers(cluster):
+    """No follower is in sync, and only an eviction can give one space."""
+    cluster.create_topic(1, segment_bytes=1 << 20, min_insync_replicas=1)
+    write = ('bench', 'produce', TOPIC, '--size=10000', '--records=1000')
+    call(cluster, *write)
+    for broker in set(BROKERS) - set(cluster.leaders()):
+        cluster.disks[broker].fill(left_bytes=2 << 20)
+    call(cluster, *write)
+    wait_for('one replica in sync', lambda: [1] == [
+        len(each['isr']) for each in cluster.partitions()])
+    call(cluster, 'topic', 'alter', TOPIC, '-c', 'remote.storage.enable=true',
+         '-c', 'local.retention.ms=1d')
+    wait_for('all replicas in sync', cluster.in_sync, PATIENCE_S)
+    assert call(cluster, 'kcat', '-Ce', '-t', TOPIC, '-f', '%o ') == list(
+        map(str, range(2000)))
+    return 'the followers have evicted and caught up'
 
 
 def write_twins(cluster, program, stopping):
@@ -131,10 +149,11 @@ def run_combination(fault, role, seed, folder, programs):
             cluster.network.inside('store')) as store:
         cluster.remote = store.section
         cluster.broker_ports['kafka'] = 9092
-        if (fault, role) == SMALL_DISKS:
+        if (fault, role) in SMALL_DISKS:
             cluster.disk_bytes = SMALL_DISK_BYTES
             cluster.set_up()
-            return fill_small_disks(cluster)
+            return (fill_small_disks if role == 'all' else
+                    fill_followers)(cluster)
         cluster.set_up()
         call(cluster, 'config', 'set', 'cluster', 'balance.mode=off',
              'remote.point.interval.ms=2s', 'remote.restore.window.ms=4s')
@@ -143,5 +162,6 @@ def run_combination(fault, role, seed, folder, programs):
 
 
 if __name__ == '__main__':
-    combinations.main(__doc__, [*COMBINATIONS, SMALL_DISKS],
-                      lambda _: [('wiped_disk', 'leader')], run_combination)
+    combinations.main(__doc__, [*COMBINATIONS, *SMALL_DISKS],
+                      lambda _: [('wiped_disk', 'leader'), SMALL_DISKS[0]],
+                      run_combination)

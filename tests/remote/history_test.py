@@ -8,7 +8,7 @@ from harness import dev_cluster
 from harness.memory import memory_mib
 from kafka import clients
 from remote import stores
-from remote.nodes import EVICTING, Nodes
+from remote.nodes import EVICTING, TIERED, Nodes
 
 TIME_MS = 1_700_000_000_000
 
@@ -85,6 +85,15 @@ class MainPathTest(SharedCluster):
 
 class FaultsTest(SharedCluster):
 
+    def test_a_formerly_compacted_topic_is_uploaded(self):
+        nodes = self.nodes
+        nodes.cli('topic create former -p 1 -c cleanup.policy=compact')
+        nodes.cli('produce former -K :', feed='a:1\nb:2\na:3\n')
+        nodes.cli('topic compact former')
+        nodes.cli(f'topic alter former -c cleanup.policy=delete {EVICTING} -y')
+        nodes.await_eviction('former')
+        self.assertEqual(['2', '3'], nodes.lines('former'))
+
     def test_an_outage_stops_only_the_reads_of_evicted_records(self):
         nodes = self.nodes
         self.evicted('outage')
@@ -105,6 +114,7 @@ class FaultsTest(SharedCluster):
                 len(nodes.partitions('outage')[0]['partition']['isr']) == 3))
             self.assertEqual(numbers(1001, 1100),
                              nodes.cli('consume outage -o 1000 -e').split())
+            nodes.wait_for('a message', lambda: 'outage' in readers[0].log())
             self.assertEqual([[], []], [each.events() for each in readers])
         finally:
             self.store.restart()
@@ -126,16 +136,33 @@ class FaultsTest(SharedCluster):
         self.assertIn(name, done.stderr)
         self.assertEqual(numbers(1, len(done.stdout.split())),
                          done.stdout.split())
+        nodes.cli('produce damage', feed='1001\n')
+        self.assertEqual('1001', nodes.lines('damage', '--skip-damaged')[-1])
+        nodes.cli('queue create patient --topic damage')
+        nodes.cli('queue receive patient --timeout 2s', check=False)
         nodes.await_point()
         self.store.delete(name)
         done = nodes.run('barnabas remote verify', check=False)
         self.assertEqual(1, done.returncode)
         self.assertIn(name, done.stdout + done.stderr)
-        nodes.cli('config set cluster remote.restore.window.ms=1s')
-        nodes.await_finding('REMOTE_DAMAGED')
+        nodes.await_finding('REMOTE_DAMAGED.*topic damage')
         self.store.put(name, chunk)
         nodes.await_health()
-        self.assertEqual(numbers(1, 1000), nodes.lines('damage'))
+        self.assertEqual(numbers(1, 1001), nodes.lines('damage'))
+        self.assertEqual([], nodes.lines('dlq.patient'))
+        nodes.cli('queue delete patient --yes')
+
+    def test_local_limits_need_no_other_setting(self):
+        nodes = self.nodes
+        nodes.cli(f'topic create ahead -p 1 {EVICTING}')
+        nodes.cli('produce ahead -f json', feed=json.dumps({
+            'value': 'a', 'timestampMs': clients.now_ms() + 3_000_000}))
+        nodes.cli(f'topic create sized -p 1 {TIERED} '
+                  '-c local.retention.bytes=1MiB')
+        nodes.cli('bench produce sized --size 10000 --records 600')
+        nodes.await_eviction('ahead')
+        nodes.wait_for('the eviction',
+                       lambda: nodes.local_bytes(100, 'sized') < 3 << 20)
 
     def test_losing_all_replicas_keeps_the_uploaded_records(self):
         nodes = self.nodes
@@ -198,8 +225,9 @@ class FaultsTest(SharedCluster):
         nodes.cli('produce kept', feed='1001\n')
         self.assertEqual(numbers(1, 1001), nodes.lines('kept'))
         nodes.cli('config set cluster remote.restore.window.ms=1s')
-        nodes.cli('topic alter kept -c remote.storage.enable=false '
-                  '-c remote.log.delete.on.disable=true --yes')
+        self.assertIn('deletes about 1,000 of 1,001', nodes.cli(
+            'topic alter kept -c remote.storage.enable=false '
+            '-c remote.log.delete.on.disable=true --yes 2>&1'))
         nodes.wait_for('the sweep', lambda: not self.objects(topic_id))
         self.assertEqual(['1001'], nodes.lines('kept'))
 

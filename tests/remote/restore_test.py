@@ -159,6 +159,11 @@ class RestoreTest(unittest.TestCase):
         old.cli('topic create cache -p 1')
         old.run('seq 3 | barnabas produce notes')
         old.run('seq 5 | barnabas produce cache')
+        old.cli(f'topic create stopped -p 1 {TIERED}')
+        old.cli('produce stopped', feed='kept\n')
+        old.await_point()
+        old.cli('topic alter stopped -c remote.log.copy.disable=true')
+        old.cli('produce stopped', feed='later\n')
         old.await_eviction('notes')
         at = datetime.datetime.fromtimestamp(
             (old.await_point() + 1) / 1000, datetime.UTC).isoformat(
@@ -179,6 +184,7 @@ class RestoreTest(unittest.TestCase):
             drill.restore(f'--at {at} --read-only')
         drill.run('echo 4 | barnabas produce notes; '
                   'echo 6 | barnabas produce cache')
+        self.assertEqual(['kept'], drill.lines('stopped'))
         self.assertEqual(list('1234'), drill.lines('notes'))
         self.assertEqual(['5'], drill.lines('cache', "-f '%o '"))
         self.assertEqual(0, drill.metric(

@@ -36,11 +36,9 @@ class RemotePlannerTest : public testing::Test {
   image::RemotePartition& next_ = *proposal_.mutable_remote();
 };
 
-TEST_F(RemotePlannerTest, OnlyAnInSyncFollowerIsAWitness) {
+TEST_F(RemotePlannerTest, OnlyAReplicaIsAWitness) {
   EXPECT_OK(PlanAs(2));
-  for (const int32_t each : {1, 3})
-    EXPECT_THAT(PlanAs(each),
-                support::HasErrorCode(ErrorCode::kIneligibleReplica));
+  EXPECT_THAT(PlanAs(3), support::HasErrorCode(ErrorCode::kIneligibleReplica));
 }
 
 TEST_F(RemotePlannerTest, AManifestHasOneSuccessor) {

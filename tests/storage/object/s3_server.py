@@ -12,7 +12,7 @@ import subprocess
 import tempfile
 
 from harness.commands import output, run, wait_for
-from harness.dev_cluster import ATTEMPTS, free_base
+from harness.dev_cluster import free_base
 
 PROGRAM = pathlib.Path(os.environ.get('S3_PROGRAM') or pathlib.Path(
     os.environ['HOME'], '.cache/barnabas/clients/s3/weed'))
@@ -31,7 +31,7 @@ class Server(contextlib.ExitStack):
     def __enter__(self):
         self.folder = pathlib.Path(
             self.enter_context(tempfile.TemporaryDirectory()))
-        self.port = next(filter(None, map(free_base, range(ATTEMPTS))))
+        self.port = next(filter(None, map(free_base, range(50))))
         self.endpoint = f'http://{self.host}:{self.port}'
         self._launch()
         self.callback(self.kill)

@@ -128,6 +128,8 @@ class StoreRestore {
   archive::PointName name_;
   std::shared_ptr<const archive::Point> point_;
   image::ClusterImage source_;
+  // The ids of the topics that lack chunks.
+  std::set<std::string> damaged_topics_;
   archive::RestoreInputs inputs_;
 };
 
@@ -177,6 +179,8 @@ absl::Status StoreRestore::Choose(archive::Catalog catalog, int64_t at_ms) {
                     : "put them back, or choose an earlier point with --at");
   }
   session_.WarnDespiteQuiet(lack);
+  for (const auto& [name, size] : verified.missing)
+    damaged_topics_.insert(name.substr(0, name.find('/')));
   return absl::OkStatus();
 }
 
@@ -189,13 +193,11 @@ absl::Status StoreRestore::Print() {
   for (const archive::Cut& cut : point_->partitions()) {
     Sum& sum = sums[archive::KeyOf(cut).topic];
     sum.bytes += cut.chain().bytes();
+    if (damaged_topics_.contains(cut.topic_id())) sum.records = "PARTIAL";
     if (cut.coverage() == archive::Cut::COVERAGE_COMPLETE ||
         sum.records == std::string_view("PARTIAL"))
       continue;
-    sum.records = cut.coverage() == archive::Cut::COVERAGE_PARTIAL ||
-                          cut.remote().end() > cut.start()
-                      ? "PARTIAL"
-                      : "NONE";
+    sum.records = archive::HasRecords(cut) ? "PARTIAL" : "NONE";
   }
   Table table = RestoreTable();
   Tree list = Tree::List();
@@ -410,6 +412,10 @@ absl::Status RunRestore(Session& session, const RestoreFlags& flags) {
   }
   ASSIGN_OR_RETURN(const config::NodeFile file, LoadNodeFile(flags.config));
   const auto broker = config::ParseBrokerNode(file);
+  if (!broker.ok() && config::ParseControllerNode(file).ok())
+    return UsageError(
+        flags.config + " is the node file of a controller, and names no store",
+        "use the node file of a broker");
   if (!broker.ok()) return NodeFileError(broker.status());
   ASSIGN_OR_RETURN(auto store,
                    archive::ConfiguredStore::Open(*broker, &session.clock()));
