@@ -252,7 +252,8 @@ void FollowerRole::RestartAtRemoteEnd(Offset least) {
   LOG(INFO) << "Partition " << source_->key << " is copied from offset "
             << manifest->end
             << " on, because the object store has the earlier records";
-  LowerHighWatermark(std::min(from, manifest->end));
+  // After an error, the log may be empty at its former start.
+  LowerHighWatermark(std::min(log_->facts().log_start, manifest->end));
   ChangeLog([owner = owner_, manifest, from, removal](log::PartitionLog* log) {
     if (removal == replica::Removal::kSetAside)
       RETURN_IF_ERROR(owner->KeepBatches(
@@ -407,6 +408,10 @@ void FollowerRole::SetMarks(Offset high_watermark, Offset log_start) {
 }
 
 void FollowerRole::FollowLogStart() {
+  // The leader may wait for a trim that an eviction has overtaken.
+  if (state_ == State::kCopying && owner_->tier().evicts() &&
+      leader_log_start_ <= log_->facts().log_start)
+    return Report();
   if (state_ != State::kCopying || log_start_armed_ ||
       leader_log_start_ <= log_->facts().log_start) {
     return;

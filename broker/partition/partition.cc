@@ -571,7 +571,10 @@ void Partition::ApplyLeadership() {
       term.members = {.isr = {deps_.self}, .needed = 0};
     }
     leader_.Lead(now_->log, term, committed, now_->settings);
-    if (ApplyTrim(high_watermark())) leader_.OnLogStartAdvanced();
+    // Followers may still have trimmed records that this log has evicted.
+    if (ApplyTrim(high_watermark()) || now_->settings.uploads ||
+        leadership.remote.HasRecords())
+      leader_.OnLogStartAdvanced();
     return;
   }
   const bool begins = leader_.leading() || !follower_.following();

@@ -96,7 +96,8 @@ void Partition::CompleteLog(LogSyncer::Work work, LogSyncer::Done done) {
     LOG(INFO) << "Partition " << key_ << " (" << topic_
               << ") begins its log at offset " << remote.end
               << ", where the object store ends";
-    SetVisible(std::min(from, high_watermark()), /*end_known=*/false);
+    SetVisible(std::min(now_->log->facts().log_start, high_watermark()),
+               /*end_known=*/false);
     work = [this, manifest, from,
             rest = std::move(work)](log::PartitionLog* log) mutable {
       if (from < log->facts().log_end)

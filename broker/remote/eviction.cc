@@ -56,6 +56,7 @@ absl::Status Evict(Partition& partition, const Eviction& eviction,
     const Offset start = log->facts().log_start;
     if (start == facts.log_start) return absl::OkStatus();
     partition.leader()->OnLogStartAdvanced();
+    if (partition.follows()) partition.FollowLogStart();
     VLOG(1) << "Partition " << partition.key()
             << " has evicted the offsets below " << start;
     return absl::OkStatus();

@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "barnabas/internal/v1/controller.pb.h"
 #include "controller/planner/plan_context.h"
+#include "controller/planner/replica_rules.h"
 
 namespace barnabas::planner {
 

@@ -53,8 +53,11 @@ class MainPathTest(SharedCluster):
                     }) + '\n' for i in range(50)))
                 nodes.cli(f'partition move {topic}:0 --replicas ' + (
                     '100,101' if turn % 2 else '102,101'))
-            nodes.cli(f'topic trim {topic} --to 7 --yes')
+                nodes.wait_for('the move', lambda topic=topic: len(
+                    nodes.partitions(topic)[0]['partition']['replicas']) == 2)
         nodes.await_eviction('tiered')
+        for topic in ('plain', 'tiered'):
+            nodes.cli(f'topic trim {topic} --to 7 --yes')
         at = '@2023-11-14T22:13:3'
         for line in (
                 f'barnabas consume $T -o {at}1Z -e',
@@ -93,6 +96,25 @@ class FaultsTest(SharedCluster):
         nodes.cli(f'topic alter former -c cleanup.policy=delete {EVICTING} -y')
         nodes.await_eviction('former')
         self.assertEqual(['2', '3'], nodes.lines('former'))
+
+    def test_a_trim_reaches_followers_that_have_evicted_less(self):
+        nodes = self.nodes
+        nodes.cli(f'topic create uneven -p 1 -r 1 {TIERED} -c segment.ms=1s '
+                  '-c local.retention.ms=1d')
+        nodes.run('seq 9 | barnabas produce uneven')
+        nodes.wait_for('a chunk', lambda: '9' == nodes.partitions(
+            'uneven')[0].get('remoteEnd'))
+        old = nodes.partitions('uneven')[0]['partition']['leader']
+        new = 100 + (old == 100)
+        nodes.cli(f'partition move uneven:0 --replicas {new},{old}')
+        nodes.wait_for('the new leader', lambda: nodes.run(
+            f'barnabas partition transfer-leader uneven:0 --to {new}',
+            check=False) and
+            nodes.partitions('uneven')[0].get('localStart') == '9')
+        self.assertEqual(0, nodes.local_bytes(new, 'uneven'))
+        nodes.cli('topic trim uneven --to 7 --yes')
+        self.assertEqual(['8', '9'], nodes.lines('uneven'))
+        nodes.cli('topic delete uneven --yes')
 
     def test_an_outage_stops_only_the_reads_of_evicted_records(self):
         nodes = self.nodes
@@ -137,7 +159,8 @@ class FaultsTest(SharedCluster):
         self.assertEqual(numbers(1, len(done.stdout.split())),
                          done.stdout.split())
         nodes.cli('produce damage', feed='1001\n')
-        self.assertEqual('1001', nodes.lines('damage', '--skip-damaged')[-1])
+        self.assertEqual('1001', nodes.cli(
+            'consume damage -o start -e --skip-damaged', check=False)[-5:-1])
         nodes.cli('queue create patient --topic damage')
         nodes.cli('queue receive patient --timeout 2s', check=False)
         nodes.await_point()

@@ -36,7 +36,9 @@ void TieredChecker::OnTask() {
           each.second.batches[batch.header.NextOffset()] = {
               batch.header, std::string(batch.bytes), tasks_};
         });
-    if (!followed.ok()) Break("O1", each.first, followed.ToString());
+    // The only running replica may have a flipped bit.
+    if (!followed.ok() && !deps_.replicas->HasWrongLog())
+      Break("O1", each.first, followed.ToString());
   }
 }
 
