@@ -91,7 +91,7 @@ TEST_F(UploadsTest, AnAbortIsKnownBeforeItsMarkerIsUploaded) {
   EXPECT_EQ(view_.manifest_ref->NameIn({}),
             "AAAAAAAAAAAAAAAAAAAAAA/0/"
             "00000000000000000000-0000000000000001-"
-            "a76fc667243d9efed5236dacb7670fee581ac1faca7b6914e07cfd64271ef073");
+            "771f2eacb9675a8467b643f67748e7d93b117b7399e63d9c1a00ac75dcb2cf06");
 }
 
 TEST_F(UploadsTest, OnlyProducersWithoutATransactionExpire) {
@@ -150,8 +150,10 @@ TEST_F(UploadsTest, AMissingChunkIsNamedAndNotSkipped) {
   for (int i = 0; i < 2; ++i) Commit();
   const std::string name = view_.manifest->chunks[0].object.NameIn({});
   store_.objects.erase(name);
-  EXPECT_EQ(Read(0).status(),
-            DamagedObject("the object " + name + " is missing in the store"));
+  const absl::Status error = Read(0).status();
+  EXPECT_TRUE(IsStoreDamage(error));
+  EXPECT_EQ(error.message(), "the offsets [0, 20): the object " + name +
+                                 " is missing in the store");
   EXPECT_OK(Read(20));
 }
 

@@ -51,6 +51,8 @@ SCREENS = {
             'Download CSV'),
     'subject': (PARCELS, 'schema get'),
     'difference': (PARCELS | {'compare': 1}, 'schema diff'),
+    'tiers': ({'view': 'topic', 'topic': 'parcels', 'tab': 'partitions'},
+              'Uploaded up to'),
     'decoded': ({'view': 'topic', 'topic': 'parcels'}, 'cannot be decoded'),
     'parcel': ({'view': 'record', 'topic': 'parcels', 'offset': 0}, 'Oslo'),
     'record': ({'view': 'record', 'topic': 'orders', 'partition': 0,
@@ -71,7 +73,8 @@ def send_orders(chance):
 
 def send_parcels():
     fields = [{'name': 'city', 'type': 'string'}]
-    run('barnabas topic create parcels -p 1')
+    run('barnabas topic create parcels -p 1 -c remote.storage.enable=true '
+        '-c local.retention.ms=1s')
     for kind in ('int', 'double'):
         run('cd && cat > parcel.avsc && '
             'barnabas schema register parcels-value parcel.avsc',
