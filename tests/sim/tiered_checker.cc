@@ -272,7 +272,9 @@ void TieredChecker::CheckProducers(const broker::Partition& replica,
   const Batches& batches = tracked_.at(replica.key()).batches;
   for (auto each = batches.upper_bound(from);
        each != batches.end() && each->first <= log->facts().log_start; ++each) {
-    if (log->FindEntry(each->second.header.producer_id) == nullptr)
+    const record::BatchHeader& header = each->second.header;
+    if (header.base_offset >= from &&
+        log->FindEntry(header.producer_id) == nullptr)
       return Break("O3", replica.key(),
                    "a replica does not know the producer of an evicted batch");
   }
@@ -294,8 +296,7 @@ bool TieredChecker::CheckReplica(BrokerNode& broker,
     Break("O1", key,
           absl::StrCat("broker ", broker.id().value(), " serves nothing below ",
                        now->log_start.value()));
-  // The producers of the other runs expire.
-  if (!partition.internal && trimmed == Offset(0))
+  if (replica->settings().log.producer_expiration_ms >= kHourMs)
     CheckProducers(*replica, trimmed);
   std::string buffer;
   for (Offset from =

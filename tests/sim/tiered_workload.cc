@@ -55,8 +55,13 @@ v1::AlterConfigRequest TieredWorkload::Settings() const {
 }
 
 void TieredWorkload::Step() {
-  if (decisions_.Chance(store_.away ? 0.04 : 0.005) &&
-      decisions_.Take(store_.away ? "start the store" : "stop the store"))
+  // In some runs, it is away from the first eviction until all replicas are
+  // repaired.
+  if (seed_ % 11 < 2) {
+    store_.away = checker_.counts().contains("evicted reads");
+  } else if (decisions_.Chance(store_.away ? 0.04 : 0.005) &&
+             decisions_.Take(store_.away ? "start the store"
+                                         : "stop the store"))
     store_.away = !store_.away;
   const auto percent =
       static_cast<int>(std::max<int64_t>(0, decisions_.Draw(-15, 15)));
@@ -69,10 +74,14 @@ void TieredWorkload::Step() {
       decisions_.Take("move the clock of the keeper", seconds))
     first.SetRemoteClockAhead(absl::Seconds(seconds));
   checker_.CheckStore();
-  BrokerNode& reader =
-      *(*deps_.brokers)[decisions_.Draw(0, std::ssize(*deps_.brokers))];
-  for (const SimPartition& partition : *deps_.partitions)
-    checker_.CheckReplica(reader, partition, decisions_.Draw(0, 100));
+  const BrokerNode* const reader =
+      (*deps_.brokers)[decisions_.Draw(0, std::ssize(*deps_.brokers))].get();
+  for (const SimPartition& partition : *deps_.partitions) {
+    for (const auto& broker : *deps_.brokers)
+      checker_.CheckReplica(
+          *broker, partition,
+          broker.get() == reader ? decisions_.Draw(0, 100) : 100);
+  }
 }
 
 void TieredWorkload::Heal() {
