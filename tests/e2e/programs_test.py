@@ -17,7 +17,7 @@ from harness.commands import ask, output, run, wait_for
 NAMES = ('barnabas', 'barnabas-broker', 'barnabas-controller')
 C_LIBRARIES = {
     'c', 'm', 'gcc_s', 'atomic', 'unwind', 'ssl', 'crypto', 'cares', 'cjose',
-    'jansson', 'sqlite3', 'isal', 'z', 'bz2', 'lz4', 'zstd', 'expat'}
+    'jansson', 'sqlite3', 'isal', 'z', 'bz2', 'lz4', 'zstd'}
 STAMP = (sys.executable, 'tools/lib/stamp.py')
 REVISION = '0123456789ab-dirty'
 

@@ -6,7 +6,6 @@ DEBIAN_13_TOOLS=systemd,iproute2
 # These are only downloaded, so a test fails if a package does not declare one.
 DEBIAN_13_DEPENDENCIES=(
   adduser libc-ares2 libcjose0 libisal2 libjansson4 libsqlite3-0 libunwind8 openssl
-  libexpat1
 )
 # Red Hat's build of glibc, and the libgcc_s of the GCC in RHEL 9.
 GLIBC_PACKAGES=(sysroot_linux-64=2.34 libgcc-ng=11)

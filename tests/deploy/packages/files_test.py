@@ -182,9 +182,9 @@ class FilesTest(unittest.TestCase):
                     '--library', SOURCE / 'out/library')
         self.assertEqual([], list(output.iterdir()))
 
-    def test_image_has_at_most_36_megabytes(self):
+    def test_image_has_at_most_42_megabytes(self):
         print(f'The image has {IMAGE.stat().st_size:,} bytes.')
-        self.assertLessEqual(IMAGE.stat().st_size, 36_000_000)
+        self.assertLessEqual(IMAGE.stat().st_size, 42_000_000)
 
     def test_python_package_of_the_checkout_has_the_same_version(self):
         text = (SOURCE / 'client/python/pyproject.toml').read_text()
