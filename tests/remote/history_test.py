@@ -300,8 +300,10 @@ class FaultsTest(SharedCluster):
             cases[1:] = [
                 ({'endpoint': f'http://127.0.0.1:{self.store.port + 99}'},
                  '(?i)connect'),
-                ({'credentials': f'file:{wrong}'}, '(?i)key'),
-                ({'url': 's3://absent'}, '(?i)bucket')]
+                ({'credentials': f'file:{wrong}'}, '(?i)key')]
+            # SeaweedFS creates a bucket at an administrator's first write.
+            if stores.s3_server.PROGRAM.name != 'weed':
+                cases.append(({'url': 's3://absent'}, '(?i)bucket'))
         for change, pattern in cases:
             with self.subTest(change), Nodes(self.store.section | change,
                                              brokers=1) as other:

@@ -5,6 +5,7 @@ path of `minio` or `garage`.
 """
 
 import contextlib
+import fcntl
 import json
 import os
 import pathlib
@@ -31,7 +32,7 @@ class Server(contextlib.ExitStack):
     def __enter__(self):
         self.folder = pathlib.Path(
             self.enter_context(tempfile.TemporaryDirectory()))
-        self.port = next(filter(None, map(free_base, range(50))))
+        self.port = self._reserve_ports()
         self.endpoint = f'http://{self.host}:{self.port}'
         self._launch()
         self.callback(self.kill)
@@ -60,6 +61,19 @@ class Server(contextlib.ExitStack):
                     f'{KEY}:{SECRET}', '-H',
                     'x-amz-content-sha256: UNSIGNED-PAYLOAD',
                     f'{self.endpoint}/history{path}', *words], check=check)
+
+    def _reserve_ports(self):
+        """The parts of SeaweedFS use sockets in /tmp that are named by port.
+
+        Tests share that folder even if each has its own network namespace.
+        """
+        for port in filter(None, map(free_base, range(50))):
+            lock = os.open(f'/tmp/barnabas-s3-{port}.lock', os.O_CREAT, 0o644)
+            self.callback(os.close, lock)
+            with contextlib.suppress(BlockingIOError):
+                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                return port
+        raise AssertionError('no ports are free for the S3 server')
 
     def _await(self, *words):
         def succeeds():
