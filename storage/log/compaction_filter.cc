@@ -64,9 +64,9 @@ bool CompactionFilter::ShouldKeep(const record::RecordView& record,
 }
 
 absl::StatusOr<bool> CompactionFilter::ShouldKeepMarker(
-    const record::BatchView& batch, bool last) {
+    const record::BatchView& batch, bool needed) {
   const record::BatchHeader& header = batch.header;
-  if (with_batches_.erase(header.producer_id) > 0 || last ||
+  if (with_batches_.erase(header.producer_id) > 0 || needed ||
       options_.keep_tombstones ||
       header.base_offset >= options_.tombstones_end.value_or(keys_end_) ||
       SaturatingSum(std::max<int64_t>(header.max_timestamp_ms, 0),
@@ -86,8 +86,11 @@ absl::StatusOr<bool> CompactionFilter::ShouldKeepMarker(
 absl::StatusOr<std::optional<record::BatchView>> CompactionFilter::Apply(
     const record::BatchView& batch, bool last) {
   const record::BatchHeader& header = batch.header;
+  const bool needed =
+      last || header.leader_epoch != epoch_.value_or(header.leader_epoch);
+  epoch_ = header.leader_epoch;
   if (header.base_offset < keys_end_ && header.IsMarker()) {
-    ASSIGN_OR_RETURN(const bool stays, ShouldKeepMarker(batch, last));
+    ASSIGN_OR_RETURN(const bool stays, ShouldKeepMarker(batch, needed));
     if (!stays) return std::nullopt;
   }
   if (header.base_offset >= keys_end_ || header.IsControl()) {
@@ -109,7 +112,7 @@ absl::StatusOr<std::optional<record::BatchView>> CompactionFilter::Apply(
                        horizon_ms));
   counts_.records_kept += outcome.kept;
   counts_.records_removed += outcome.removed;
-  if (outcome.kept == 0 && !last &&
+  if (outcome.kept == 0 && !needed &&
       !options_.remembered.contains(header.LastOffset())) {
     return std::nullopt;
   }

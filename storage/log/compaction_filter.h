@@ -16,7 +16,9 @@
 // A tombstone gets its delete horizon no earlier than the pass that removes the
 // records that it hides, so these do not reappear when the tombstone is removed
 // (P14). Batches that the producer window remembers stay, without records if
-// necessary (I5). Errors: those of BatchFilter.
+// necessary (I5). So does each batch that changes the leader epoch, because a
+// copy of the log learns the end of an epoch only from it (P4). Errors: those
+// of BatchFilter.
 #ifndef BARNABAS_STORAGE_LOG_COMPACTION_FILTER_H_
 #define BARNABAS_STORAGE_LOG_COMPACTION_FILTER_H_
 
@@ -95,7 +97,7 @@ class CompactionFilter {
 
  private:
   absl::StatusOr<bool> ShouldKeepMarker(const record::BatchView& batch,
-                                        bool last);
+                                        bool needed);
   bool ShouldKeep(const record::RecordView& record,
                   const record::BatchHeader& header);
 
@@ -106,6 +108,8 @@ class CompactionFilter {
   std::set<Offset> expired_aborts_;
   KeyMap keys_;
   Offset keys_end_;
+  // That of the previous batch of Apply.
+  std::optional<LeaderEpoch> epoch_;
   record::RecordReader reader_;
   record::BatchFilter filter_;
   CompactionCounts counts_;

@@ -510,6 +510,30 @@ TEST(FollowTest, AReplicaThatMissedTombstonesIsCopiedAgain) {
   EXPECT_EQ(cluster.state().isr.size(), 3u);
 }
 
+TEST(FollowTest, TheCopyOfACompactedLogKnowsWhereAnEpochEnded) {
+  CopyingCluster cluster(10, 3, {{"cleanup.policy", "compact"}});
+  cluster.ProduceKeyed(1, 1, "first", "value");
+  cluster.RunFor(absl::Milliseconds(100));
+  cluster.Isolate(1, true);
+  cluster.ProduceKeyed(1, 2, "uncommitted", "value");
+  cluster.RunFor(absl::Milliseconds(100));
+  ASSERT_EQ(cluster.FactsOf(1).log_end, Offset(2));
+  cluster.Kill(3);
+  cluster.Elect(2, {2});
+  for (int ticket = 3; ticket < 6; ++ticket) {
+    cluster.ProduceKeyed(2, ticket, "replaced", "value");
+    cluster.RunFor(absl::Milliseconds(100));
+  }
+  cluster.Compact(2);
+  cluster.RunFor(absl::Seconds(1));
+  cluster.Start(3);
+  cluster.RunFor(absl::Seconds(5));
+  cluster.Elect(3, {2, 3});
+  cluster.Isolate(1, false);
+  cluster.RunFor(absl::Seconds(5));
+  EXPECT_EQ(cluster.KeysOn(1), (std::set<std::string>{"first", "replaced"}));
+}
+
 TEST(FollowTest, TheHighWatermarkOfAReplicaIsNeverAboveItsLogEnd) {
   CopyingCluster cluster(16, 3,
                          {{"cleanup.policy", "compact"},
