@@ -144,7 +144,7 @@ absl::StatusOr<log::ReadOutcome> RemoteTier::Read(
   const bool continues = cursor != nullptr && cursor->next == from &&
                          cursor->segment_base == kNoOffset;
   const auto ahead = static_cast<int>(
-      std::clamp<int64_t>(continues ? 2 * cursor->position : 0, 1,
+      std::clamp<int64_t>(continues ? 4 * cursor->position : 0, 1,
                           remote::RemoteReader::kBlocksAheadMax));
   const auto listed = manifest();
   log::ReadOutcome outcome{.bytes = {}, .next_offset = from};

@@ -6,6 +6,15 @@
 
 namespace barnabas::remote {
 
+namespace {
+
+bool IsNext(const BlockCache::Piece& first, const BlockCache::Piece& second) {
+  return first.range.position + first.range.size == second.range.position &&
+         first.name == second.name;
+}
+
+}  // namespace
+
 void BlockCache::Get(Piece piece, const Done& done) {
   if (Request(std::move(piece), done, /*ahead=*/false)) return;
   done(MakeError(
@@ -25,12 +34,44 @@ bool BlockCache::HasRoomAhead(int64_t cost) const {
          bytes_ - idle_bytes_ + cost <= bytes_max_;
 }
 
+BlockCache::Entry* BlockCache::Enqueue(Piece piece, bool ahead) {
+  Entry* const entry = &entries_[{piece.name, piece.range.position}];
+  entry->piece = std::move(piece);
+  entry->ahead = ahead;
+  if (ahead) ahead_bytes_ += entry->Cost();
+  return queued_.emplace_back(entry);
+}
+
+bool BlockCache::TryGetAhead(std::vector<Piece> pieces) {
+  absl::ReleasableMutexLock lock(&mutex_);
+  std::vector<Piece*> wanted;
+  int64_t cost = 0;
+  bool fits = true;
+  for (Piece& piece : pieces) {
+    if (const auto known = entries_.find({piece.name, piece.range.position});
+        known != entries_.end()) {
+      const Entry& entry = known->second;
+      if (entry.loaded && entry.holders == 0)
+        idle_.splice(idle_.end(), idle_, entry.place);
+      continue;
+    }
+    cost += piece.range.size + kOverheadBytes;
+    fits = HasRoomAhead(cost) &&
+           downloads_ + std::ssize(wanted) < options_.downloads_max;
+    if (!fits) break;
+    wanted.push_back(&piece);
+  }
+  for (Piece* piece : wanted) Enqueue(std::move(*piece), /*ahead=*/true);
+  lock.Release();
+  BeginDownloads();
+  return fits;
+}
+
 bool BlockCache::Request(Piece piece, const Done& done, bool ahead) {
   Held held;
   {
     absl::MutexLock lock(&mutex_);
-    Key key(piece.name, piece.range.position);
-    const auto found = entries_.find(key);
+    const auto found = entries_.find({piece.name, piece.range.position});
     Entry* entry = found == entries_.end() ? nullptr : &found->second;
     if ((entry == nullptr || !entry->loaded) &&
         waiters_ >= options_.waiters_max / (ahead ? 2 : 1))
@@ -38,11 +79,7 @@ bool BlockCache::Request(Piece piece, const Done& done, bool ahead) {
     if (entry == nullptr) {
       if (ahead && !HasRoomAhead(piece.range.size + kOverheadBytes))
         return false;
-      entry = &entries_[std::move(key)];
-      entry->piece = std::move(piece);
-      entry->ahead = ahead;
-      if (ahead) ahead_bytes_ += entry->Cost();
-      queued_.push_back(entry);
+      entry = Enqueue(std::move(piece), ahead);
     }
     if (!ahead && std::exchange(entry->ahead, false))
       ahead_bytes_ -= entry->Cost();
@@ -106,29 +143,51 @@ void BlockCache::BeginDownloads() {
   absl::MutexLock lock(&mutex_);
   if (std::exchange(beginning_, true)) return;
   while (Entry* const entry = Admit()) {
+    std::vector<Entry*> run = {entry};
+    while (!queued_.empty() && queued_.front()->ahead &&
+           IsNext(run.back()->piece, queued_.front()->piece)) {
+      Entry* const next = Admit();
+      if (next == nullptr) break;
+      run.push_back(next);
+    }
     mutex_.Unlock();
-    Download(entry);
+    Download(run);
     mutex_.Lock();
   }
   beginning_ = false;
 }
 
-void BlockCache::Download(Entry* entry) {
+void BlockCache::Download(const std::vector<Entry*>& run) {
   // It is a copy, because the entry may be gone before Get returns.
-  const std::string name = entry->piece.name;
-  options_.store->Get(
-      name, entry->piece.range, [this, entry](object::Download found) {
-        if (!found.ok()) return Finish(entry, found.status());
-        const Piece& piece = entry->piece;
-        if (found->has_value() && std::ssize(**found) == piece.range.size &&
-            piece.is_intact(**found))
-          return Finish(entry, **std::move(found));
-        if (++entry->attempts < kAttemptsMax) return Download(entry);
-        Finish(entry, DamagedObject(absl::StrCat(
-                          "the object ", piece.name,
-                          found->has_value() ? " is damaged" : " is missing",
-                          " in the store")));
-      });
+  const std::string name = run.front()->piece.name;
+  object::ByteRange range{run.front()->piece.range.position, 0};
+  for (const Entry* each : run) range.size += each->piece.range.size;
+  options_.store->Get(name, range, [this, run](object::Download found) {
+    if (run.size() == 1) return OnDownloaded(run.front(), std::move(found));
+    size_t position = 0;
+    for (Entry* each : run) {
+      if (!found.ok() || !found->has_value()) {
+        OnDownloaded(each, found);
+        continue;
+      }
+      std::string bytes = (*found)->substr(position, each->piece.range.size);
+      position += bytes.size();
+      OnDownloaded(each, std::move(bytes));
+    }
+  });
+}
+
+void BlockCache::OnDownloaded(Entry* entry, object::Download found) {
+  if (!found.ok()) return Finish(entry, found.status());
+  const Piece& piece = entry->piece;
+  if (found->has_value() && std::ssize(**found) == piece.range.size &&
+      piece.is_intact(**found))
+    return Finish(entry, **std::move(found));
+  if (++entry->attempts < kAttemptsMax) return Download({entry});
+  Finish(entry, DamagedObject(absl::StrCat(
+                    "the object ", piece.name,
+                    found->has_value() ? " is damaged" : " is missing",
+                    " in the store")));
 }
 
 void BlockCache::Finish(Entry* entry, absl::StatusOr<std::string> bytes) {

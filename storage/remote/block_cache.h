@@ -64,6 +64,10 @@ class BlockCache {
     return Request(std::move(piece), done, /*ahead=*/true);
   }
 
+  // The same for consecutive pieces of one object, which share a request. They
+  // are briefly in memory twice when it ends.
+  bool TryGetAhead(std::vector<Piece> pieces);
+
   int64_t bytes() const;
   // A lower limit applies from the next download on.
   void SetBytesMax(int64_t bytes_max);
@@ -87,6 +91,7 @@ class BlockCache {
 
   // Returns false if it declines.
   bool Request(Piece piece, const Done& done, bool ahead);
+  Entry* Enqueue(Piece piece, bool ahead) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool HasRoomAhead(int64_t cost) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Held Hold(Entry* entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Release(Entry* entry);
@@ -94,7 +99,9 @@ class BlockCache {
   // Takes the first queued entry if it gets memory and a download.
   Entry* Admit() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void BeginDownloads();
-  void Download(Entry* entry);
+  // The entries are consecutive in one object.
+  void Download(const std::vector<Entry*>& run);
+  void OnDownloaded(Entry* entry, object::Download found);
   void Finish(Entry* entry, absl::StatusOr<std::string> bytes);
 
   const Options options_;

@@ -198,7 +198,8 @@ void RemoteReader::Read(
     cache_->Get(BlockPiece(located->chunk, entry),
                 std::bind_front(answer, entry));
     ReadAhead(manifest, *located, 1,
-              std::min(request.blocks_ahead, kBlocksAheadMax));
+              std::min(request.blocks_ahead, kBlocksAheadMax),
+              request.blocks_ahead >= 2 * kBlocksPerRequest);
   };
   Locate({.manifest = manifest, .from = request.from, .done = read});
 }
@@ -220,16 +221,23 @@ void RemoteReader::Tick() {
 }
 
 void RemoteReader::ReadAhead(const SharedManifest& manifest,
-                             const Located& located, size_t first, int count) {
+                             const Located& located, size_t first, int count,
+                             bool wide) {
+  std::vector<BlockCache::Piece> run;
   for (size_t i = first; i < located.blocks.size() && count > 0; ++i, --count) {
-    if (!cache_->TryGetAhead(BlockPiece(located.chunk, located.blocks[i]),
-                             nullptr))
+    run.push_back(BlockPiece(located.chunk, located.blocks[i]));
+    // Each read groups the blocks alike, and a wide window leaves an incomplete
+    // group to a later read.
+    const bool ends_group =
+        (located.blocks.size() - i - 1) % kBlocksPerRequest == 0;
+    if ((ends_group || (count == 1 && !wide)) &&
+        !cache_->TryGetAhead(std::exchange(run, {})))
       return;
   }
   if (count <= 0 || located.blocks.empty()) return;
   // The read that needs the next chunk reports its errors.
   const auto read = [=, this](const absl::StatusOr<Located>& next) {
-    if (next.ok()) ReadAhead(manifest, *next, 0, count);
+    if (next.ok()) ReadAhead(manifest, *next, 0, count, wide);
   };
   Locate({.manifest = manifest,
           .from = located.blocks.back().end,

@@ -32,13 +32,15 @@ bool IsStoreDamage(const absl::Status& status);
 class RemoteReader {
  public:
   static constexpr int kBlocksAheadMax = 32;
+  static constexpr int kBlocksPerRequest = 8;
   static constexpr int kKeptTicks = 5;
 
   using SharedManifest = std::shared_ptr<const Manifest>;
   struct Request {
     Offset from;
     int64_t bytes_max = 1;
-    // So many of the following blocks are downloaded too, if there is room.
+    // Up to so many of the following blocks are downloaded too, if there is
+    // room.
     int blocks_ahead = 0;
   };
   struct Batches : BlockSlice {
@@ -106,7 +108,7 @@ class RemoteReader {
                        std::string_view bytes);
   absl::Status SkipTo(Search search, Offset end);
   void ReadAhead(const SharedManifest& manifest, const Located& located,
-                 size_t first, int count);
+                 size_t first, int count, bool wide);
   // Decodes the first block. Without a timestamp, it finds the largest one.
   void Scan(const Located& located, Offset start,
             std::optional<int64_t> timestamp_ms, const TimeFound& done);

@@ -65,6 +65,17 @@ TEST_F(BlockCacheTest, ReadersWaitForTheMemoryThatOthersHold) {
   }
 }
 
+TEST_F(BlockCacheTest, ConsecutivePiecesShareARequestButNotTheirDamage) {
+  store_.objects["a"][0] = 'y';
+  EXPECT_FALSE(cache_.TryGetAhead({Piece(0), Piece(1), Piece(2)}));
+  Ask(0);
+  Ask(1);
+  EXPECT_EQ(store_.gets, 1);
+  EXPECT_THAT(Collect(), testing::ElementsAre(ErrorCode::kUnspecified,
+                                              ErrorCode::kCorruptRecord));
+  EXPECT_EQ(cache_.bytes(), kCost);
+}
+
 TEST_F(BlockCacheTest, TooManyWaitersAreRefused) {
   for (int i = 0; i < 101; ++i) Ask(0);
   EXPECT_THAT(results_, testing::ElementsAre(
