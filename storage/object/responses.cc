@@ -178,9 +178,12 @@ Refusal ParseRefusal(const HttpResponse& response) {
   refusal.temporary = (response.status >= 500 && response.status != 501) ||
                       response.status == 408 || response.status == 429 ||
                       code == "RequestTimeout" || code == "OperationAborted" ||
-                      code == "BadDigest" || code == "IncompleteBody";
+                      code == "BadDigest" ||
+                      code == "XAmzContentChecksumMismatch" ||
+                      code == "IncompleteBody";
   refusal.concerns_key = code == "ExpiredToken" || code == "InvalidToken" ||
                          code == "TokenRefreshRequired" ||
+                         code == "InvalidTokenId" || code == "Unauthorized" ||
                          code == "InvalidAccessKeyId" ||
                          code == "SignatureDoesNotMatch";
   refusal.status = MakeError(

@@ -115,6 +115,12 @@ class RequestTest(MockTest):
             self.assert_fails('cannot write s3://history/a', 1,
                               self.store(first, STORED).put, 'a', b'x')
 
+    def test_the_codes_of_other_servers_are_understood(self):
+        self.store(error(400, 'XAmzContentChecksumMismatch'),
+                   error(403, 'InvalidTokenId'), error(401, 'Unauthorized'),
+                   STORED).put('a', b'x')
+        self.assertEqual(4, len(self.s3.requests))
+
     def test_a_silent_server_ends_the_call(self):
         with self.assertRaisesRegex(StoreError, '(?i)too slow|timed? ?out'):
             self.store(STALL, patience_s=1).put('a', b'x')
