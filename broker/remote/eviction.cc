@@ -36,6 +36,9 @@ absl::Status Evict(Partition& partition, const Eviction& eviction,
       if (active >= *eviction.early_bytes)
         log->cleaning().RollActive(log::RollWhen::kAlways).IgnoreError();
     }
+    // The retention timer would close it seconds later, and reports errors.
+    if (eviction.local_ms >= 0)
+      log->cleaning().RollActive(log::RollWhen::kIfAged).IgnoreError();
     // A log that is behind or has lost records may have other records than the
     // store.
     const RemoteRange remote = partition.remote();
