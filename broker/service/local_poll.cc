@@ -83,6 +83,7 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
         loop_, std::move(places),
         [self = shared_from_this()] { self->Again(); },
         IsolationOf(request_.isolation()));
+    until_ = loop_->clock().Monotonic() + wait;
     timer_ = loop_->After(wait, [self = shared_from_this()] { self->Again(); });
   }
 
@@ -98,18 +99,31 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
   }
 
  private:
+  static bool IsInStore(const Place& place) {
+    return place.reader->next() < place.reader->partition()->remote().end;
+  }
+
   bool AwaitsDownload() const {
     return !request_.positions_only() &&
-           std::any_of(places_.begin(), places_.end(), [](const Place& each) {
-             return each.reader->next() <
-                    each.reader->partition()->remote().end;
-           });
+           std::any_of(places_.begin(), places_.end(), IsInStore);
   }
 
   void Again() {
     if (done_ == nullptr) return;
     response_.clear_partitions();
-    ReadAll();
+    if (ReadAll() || !AwaitsDownload()) return Answer(absl::OkStatus());
+    // A read may need several downloads, of which only the first one wakes it.
+    if (loop_->clock().Monotonic() < until_) {
+      loop_->Cancel(timer_);
+      timer_ = loop_->After(kDownloadPoll,
+                            [self = shared_from_this()] { self->Again(); });
+      return;
+    }
+    for (int i = 0; i < response_.partitions_size(); ++i) {
+      if (IsInStore(places_[i]))
+        *response_.mutable_partitions(i)->mutable_error() =
+            ToProto(Downloading());
+    }
     Answer(absl::OkStatus());
   }
 
@@ -214,6 +228,7 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
   std::vector<Place> places_;
   std::shared_ptr<ReadWait> wait_;
   env::TimerId timer_ = 0;
+  absl::Duration until_;
   int polls_ = 0;
   int64_t bytes_left_ = 0;
   int64_t records_left_ = 0;
