@@ -13,6 +13,15 @@ namespace {
 constexpr int kPiecesAhead = 8;
 constexpr size_t kManifestsAtOnce = 16;
 
+// As the size of an object, it matches no listing.
+constexpr int64_t kUnreadable = -1;
+
+absl::Status MarkIfDamaged(const absl::Status& status, int64_t* size) {
+  if (CodeOf(status) != ErrorCode::kCorruptRecord) return status;
+  *size = kUnreadable;
+  return absl::OkStatus();
+}
+
 struct Steps {
   size_t count;
   std::function<void(size_t, const Done&)> step;
@@ -162,20 +171,21 @@ void Archive::CollectManifest(const remote::Manifest& manifest,
   };
   add(manifest.chunks);
   add(manifest.pages);
-  const auto load = [this, add, key = manifest.key, pages = manifest.pages](
-                        size_t i, const Done& end) {
+  const auto load = [this, add, objects, key = manifest.key,
+                     pages = manifest.pages](size_t i, const Done& end) {
     reader_.LoadPage(
         key, pages[i].object,
-        On(loop_, [=](const absl::StatusOr<remote::ManifestEntries>& chunks) {
+        On(loop_, [=, name = pages[i].object.NameIn(key)](
+                      const absl::StatusOr<remote::ManifestEntries>& chunks) {
           if (chunks.ok()) add(*chunks);
-          end(chunks.status());
+          end(MarkIfDamaged(chunks.status(), &objects->at(name)));
         }));
   };
   RunSteps(manifest.pages.size(), 2, load, done);
 }
 
-void Archive::Collect(const std::shared_ptr<const Point>& point,
-                      const Result<Objects>& done) {
+void Archive::CollectReadable(const std::shared_ptr<const Point>& point,
+                              const Result<Objects>& done) {
   const auto objects = std::make_shared<Objects>();
   for (const internal::v1::Bundle& each : point->bundles())
     (*objects)[each.name()] = each.size();
@@ -183,12 +193,14 @@ void Archive::Collect(const std::shared_ptr<const Point>& point,
     const Cut& cut = point->partitions(static_cast<int>(i));
     const auto ref = remote::ObjectRef::Decode(cut.remote().manifest());
     if (!ref.has_value()) return On(loop_, end)(absl::OkStatus());
-    (*objects)[ref->NameIn(KeyOf(cut))] = ref->size;
+    const std::string name = ref->NameIn(KeyOf(cut));
+    (*objects)[name] = ref->size;
     reader_.LoadManifest(
         KeyOf(cut), *ref,
         On(loop_, [=, this](const absl::StatusOr<remote::Manifest>& manifest) {
-          manifest.ok() ? CollectManifest(*manifest, objects, end)
-                        : end(manifest.status());
+          manifest.ok()
+              ? CollectManifest(*manifest, objects, end)
+              : end(MarkIfDamaged(manifest.status(), &objects->at(name)));
         }));
   };
   RunSteps(point->partitions_size(), kManifestsAtOnce, load,
@@ -197,10 +209,22 @@ void Archive::Collect(const std::shared_ptr<const Point>& point,
            });
 }
 
-void Archive::Verify(const std::shared_ptr<const Point>& point,
-                     const Result<Verified>& done) {
-  Collect(point, [=, this](absl::StatusOr<Objects> named) {
+void Archive::Collect(const std::shared_ptr<const Point>& point,
+                      const Result<Objects>& done) {
+  CollectReadable(point, [done](absl::StatusOr<Objects> named) {
     if (!named.ok()) return done(named.status());
+    for (const auto& [name, size] : *named) {
+      if (size == kUnreadable)
+        return done(remote::DamagedObject(name + " is missing or damaged"));
+    }
+    done(std::move(named));
+  });
+}
+
+void Archive::Verify(const std::string& point, const Result<Verified>& done) {
+  const auto compare = [=, this](absl::StatusOr<Objects> named) {
+    if (!named.ok()) return done(named.status());
+    named->emplace(point, PointName::Parse(point)->size);
     const auto result = std::make_shared<Verified>(
         Verified{std::ssize(*named), 0, *std::move(named)});
     const auto visit = [result](const object::ListedObject& each) {
@@ -212,6 +236,11 @@ void Archive::Verify(const std::shared_ptr<const Point>& point,
     List("", visit, [=](const absl::Status& status) {
       status.ok() ? done(std::move(*result)) : done(status);
     });
+  };
+  LoadPoint(point, [=, this](const auto& loaded) {
+    if (CodeOf(loaded.status()) == ErrorCode::kCorruptRecord)
+      return done(Verified{1, 0, {{point, kUnreadable}}});
+    loaded.ok() ? CollectReadable(*loaded, compare) : done(loaded.status());
   });
 }
 

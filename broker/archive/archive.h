@@ -51,7 +51,7 @@ class Archive {
   struct Verified {
     int64_t objects = 0;
     int64_t bytes = 0;
-    // They are absent or have another size.
+    // They are absent, have another size, or are damaged lists of others.
     Objects missing;
   };
   using Visit = std::function<void(const object::ListedObject&)>;
@@ -81,9 +81,8 @@ class Archive {
   // Finds the bundles, manifests, pages and chunks of a point.
   void Collect(const std::shared_ptr<const Point>& point,
                const Result<Objects>& done);
-  // Compares them with a listing of the store.
-  void Verify(const std::shared_ptr<const Point>& point,
-              const Result<Verified>& done);
+  // Compares them, and the point itself, with a listing of the store.
+  void Verify(const std::string& point, const Result<Verified>& done);
 
  private:
   // A lookup by time then ends at once if its block is cached.
@@ -96,6 +95,9 @@ class Archive {
 
   void ListFrom(const std::string& folder, const std::string& token,
                 int pages_left, const Visit& visit, const Done& done);
+  // Like Collect, but it only marks a manifest or page that it cannot read.
+  void CollectReadable(const std::shared_ptr<const Point>& point,
+                       const Result<Objects>& done);
   void CollectManifest(const remote::Manifest& manifest,
                        const std::shared_ptr<Objects>& objects,
                        const Done& done);

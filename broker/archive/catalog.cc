@@ -144,12 +144,18 @@ absl::Status Catalog::CheckOwner(const image::ClusterImage& image) const {
 
 bool Catalog::PermitsRoot(const PointName& root,
                           const image::ClusterImage& image,
-                          int64_t before_ms) const {
+                          Window window) const {
   const image::RemoteStore& store = image.remote_store();
-  if (!root.complete || root.time_ms > before_ms ||
+  if (!root.complete || root.time_ms > window.begin_ms ||
       root.version <= store.restored_at() || root.version < floor ||
       !store.source().empty())
     return false;
+  // The keeper's clock may have been behind when it took the root.
+  for (const PointName& each : points) {
+    if (each.version < root.version && each.time_ms > window.begin_ms &&
+        each.time_ms <= window.end_ms)
+      return false;
+  }
   // Later points need not descend from one that was never committed.
   return store.point() == root.ToString() ||
          std::any_of(points.begin(), points.end(), [&](const PointName& each) {
@@ -158,11 +164,10 @@ bool Catalog::PermitsRoot(const PointName& root,
 }
 
 std::optional<PointName> Catalog::ChooseRoot(const image::ClusterImage& image,
-                                             int64_t before_ms) const {
-  const auto found =
-      std::find_if(points.rbegin(), points.rend(), [&](const PointName& each) {
-        return PermitsRoot(each, image, before_ms);
-      });
+                                             Window window) const {
+  const auto found = std::find_if(
+      points.rbegin(), points.rend(),
+      [&](const PointName& each) { return PermitsRoot(each, image, window); });
   return found == points.rend() ? std::nullopt : std::optional(*found);
 }
 

@@ -51,6 +51,12 @@ std::string BundleName(int64_t version, uint64_t random);
 // The version with which the last part of any name begins.
 std::optional<int64_t> StampOf(std::string_view name);
 
+// The times to which a restore must be possible. It ends at the present.
+struct Window {
+  int64_t begin_ms = 0;
+  int64_t end_ms = 0;
+};
+
 struct Catalog {
   // Notes a listed object, and ignores unknown names.
   void Add(const std::string& name);
@@ -63,9 +69,9 @@ struct Catalog {
   absl::Status CheckOwner(const image::ClusterImage& image) const;
   // Whether a sweep may keep only `root` and what came after it (O5).
   bool PermitsRoot(const PointName& root, const image::ClusterImage& image,
-                   int64_t before_ms) const;
+                   Window window) const;
   std::optional<PointName> ChooseRoot(const image::ClusterImage& image,
-                                      int64_t before_ms) const;
+                                      Window window) const;
   // Returns the newest point up to `at_ms`, or INVALID_REQUEST.
   absl::StatusOr<PointName> ChoosePoint(int64_t at_ms, bool partial) const;
 

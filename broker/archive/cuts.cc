@@ -25,6 +25,12 @@ bool HasRecords(const Cut& cut) {
          !cut.remote().manifest().empty() || !cut.pieces().empty();
 }
 
+Cut WithoutChunks(Cut cut) {
+  cut.set_start(std::max(cut.start(), cut.remote().end()));
+  cut.clear_remote();
+  return cut;
+}
+
 bool IsValid(const Point& point) {
   for (const Cut& cut : point.partitions()) {
     const std::string& manifest = cut.remote().manifest();

@@ -21,6 +21,8 @@ using Objects = std::map<std::string, int64_t>;
 TopicPartition KeyOf(const Cut& cut);
 // Whether the partition is backed up, or keeps an earlier backup.
 bool HasRecords(const Cut& cut);
+// The result begins at the remote end, and has no manifest.
+Cut WithoutChunks(Cut cut);
 // The result refers to `point`.
 std::map<TopicPartition, const Cut*> CutsOf(const Point& point);
 // Whether it has a known format, and all its pieces lie in its bundles.

@@ -9,6 +9,7 @@
 #include "metadata/placement/striped_placer.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/remote/object_ref.h"
 
 namespace barnabas::archive {
 namespace {
@@ -88,7 +89,10 @@ absl::StatusOr<image::ClusterImage> PlanRestoredImage(
       return MakeError(ErrorCode::kCorruptLog,
                        "the point has a partition that its metadata lacks",
                        "choose an earlier point");
-    RestoreCut(cut, inputs.version, state);
+    const auto manifest = remote::ObjectRef::Decode(cut.remote().manifest());
+    const bool lost = manifest.has_value() &&
+                      inputs.missing.contains(manifest->NameIn(KeyOf(cut)));
+    RestoreCut(lost ? WithoutChunks(cut) : cut, inputs.version, state);
   }
   const auto store = std::make_shared<image::RemoteStore>();
   store->set_version(inputs.version);

@@ -28,6 +28,8 @@ struct RestoreInputs {
   std::vector<image::VoterState> voters;
   std::vector<image::BrokerState> brokers;
   uint64_t seed = 0;
+  // A partition whose manifest is among them begins after its chunks.
+  Objects missing = {};
 };
 
 // A version above all that the former owners of the store can have used.

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/partition/batch_verification.h"
 #include "proto/types/error.h"
+#include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 #include "storage/record/batch_reader.h"
 #include "storage/record/crc32c.h"
@@ -16,17 +17,17 @@ constexpr int64_t kBacklogChunksMax = 4;
 
 class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
  public:
-  BundleWriter(RemoteContext* context, int64_t stamp,
-               std::function<bool()> is_held, RemoteReply reply)
+  BundleWriter(RemoteContext* context, int64_t stamp, ReleaseRead release,
+               RemoteReply reply)
       : context_(context),
         stamp_(stamp),
-        is_held_(std::move(is_held)),
+        release_(std::move(release)),
         reply_(std::move(reply)) {}
 
   void Begin(const internal::v1::BundleCall& call) {
     for (const archive::Cut& cut : call.partitions()) {
-      const absl::Status added = Add(&(*answer_.add_partitions() = cut));
-      if (!added.ok()) return reply_(added);
+      archive::Cut* const own = &(*answer_.add_partitions() = cut);
+      if (const absl::Status added = Add(own); !added.ok()) Omit(own, added);
     }
     std::stable_sort(
         parts_.begin(), parts_.end(),
@@ -45,6 +46,21 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
     Offset tombstone_floor;
     Offset next = from;
   };
+
+  // One log that cannot be read must not stop the backup of the others.
+  void Omit(archive::Cut* cut, const absl::Status& why) {
+    cut->Clear();
+    *answer_.mutable_omission() = ToProto(why);
+  }
+
+  void Reply() {
+    auto& cuts = *answer_.mutable_partitions();
+    cuts.erase(std::remove_if(
+                   cuts.begin(), cuts.end(),
+                   [](const auto& each) { return each.topic_id().empty(); }),
+               cuts.end());
+    reply_(std::move(answer_));
+  }
 
   absl::Status Add(archive::Cut* cut) {
     const std::shared_ptr<Partition> partition =
@@ -68,6 +84,7 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
     ASSIGN_OR_RETURN(const int64_t bytes, log->SizeFrom(from));
     if (!compacted && bytes > kBacklogChunksMax * context_->sizes.chunk_bytes) {
       cut->set_coverage(archive::Cut::COVERAGE_PARTIAL);
+      release_({partition->key()});
       return absl::OkStatus();
     }
     chain.set_end(cut->end());
@@ -80,8 +97,8 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
 
   void Continue() {
     const auto self = shared_from_this();
-    if (done_ == parts_.size()) return reply_(std::move(answer_));
-    if (context_->UploadDelay() > absl::ZeroDuration() && is_held_()) {
+    if (done_ == parts_.size()) return Reply();
+    if (context_->UploadDelay() > absl::ZeroDuration() && release_({})) {
       context_->loop->After(std::min(context_->UploadDelay(), absl::Seconds(1)),
                             [self] { self->Continue(); });
       return;
@@ -91,9 +108,8 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
                    &BundleWriter::Upload, self))] { done(self->Fill()); });
   }
 
-  void Upload(const absl::Status& filled) {
-    if (!filled.ok()) return reply_(filled);
-    if (!is_held_()) return reply_(NotYet("the point was given up"));
+  void Upload(const std::vector<TopicPartition>& read) {
+    if (!release_(read)) return reply_(NotYet("the point was given up"));
     if (bytes_.empty()) return Continue();
     internal::v1::Bundle& bundle = *answer_.add_bundles();
     bundle.set_name(archive::BundleName(stamp_, context_->Draw()));
@@ -107,24 +123,35 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
   }
 
   // The methods below run on a worker.
-  absl::Status Fill() {
+
+  // Returns the partitions that it has finished.
+  std::vector<TopicPartition> Fill() {
+    std::vector<TopicPartition> read;
     const TopicId owner = parts_[done_].owner;
     while (done_ < parts_.size() && parts_[done_].owner == owner &&
            std::ssize(bytes_) < context_->sizes.chunk_bytes) {
       Part& part = parts_[done_];
-      if (part.next.value() < part.cut->end()) {
-        RETURN_IF_ERROR(WithContext(
-            ConfirmDamage(*part.partition, AddPiece(part), part.next,
-                          kBatchBytesMax),
-            absl::StrCat(part.partition->topic(), ":", part.cut->partition())));
-        continue;
-      }
-      const log::PartitionLog::Facts facts = part.log->facts();
-      if (facts.log_end.value() < part.cut->end() ||
-          facts.tombstone_floor > std::max(part.tombstone_floor, part.from))
-        return NotYet("a log has lost records or tombstones while it was read");
+      const bool ended = part.next.value() >= part.cut->end();
+      const absl::Status status =
+          ended ? CheckUnchanged(part)
+                : ConfirmDamage(*part.partition, AddPiece(part), part.next,
+                                kBatchBytesMax);
+      if (status.ok() && !ended) continue;
+      if (!status.ok())
+        Omit(part.cut,
+             WithContext(status, absl::StrCat(part.partition->topic(), ":",
+                                              part.cut->partition())));
+      read.push_back(part.partition->key());
       ++done_;
     }
+    return read;
+  }
+
+  static absl::Status CheckUnchanged(const Part& part) {
+    const log::PartitionLog::Facts facts = part.log->facts();
+    if (facts.log_end.value() < part.cut->end() ||
+        facts.tombstone_floor > std::max(part.tombstone_floor, part.from))
+      return NotYet("the log has lost records or tombstones while it was read");
     return absl::OkStatus();
   }
 
@@ -166,7 +193,7 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
 
   RemoteContext* const context_;
   const int64_t stamp_;
-  const std::function<bool()> is_held_;
+  const ReleaseRead release_;
   const RemoteReply reply_;
 
   RemoteAnswer answer_;
@@ -179,8 +206,8 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
 }  // namespace
 
 void WriteBundles(RemoteContext* context, const internal::v1::BundleCall& call,
-                  std::function<bool()> is_held, RemoteReply reply) {
-  std::make_shared<BundleWriter>(context, call.stamp(), std::move(is_held),
+                  ReleaseRead release, RemoteReply reply) {
+  std::make_shared<BundleWriter>(context, call.stamp(), std::move(release),
                                  std::move(reply))
       ->Begin(call);
 }

@@ -14,10 +14,12 @@
 
 namespace barnabas::broker {
 
-// It fails if `is_held` returns false after a read: the logs may then have been
-// compacted beyond the cut.
+// Ends the holds of these partitions. Returns false if all holds had ended,
+// so that the logs may have been compacted beyond the cut.
+using ReleaseRead = std::function<bool(const std::vector<TopicPartition>&)>;
+
 void WriteBundles(RemoteContext* context, const internal::v1::BundleCall& call,
-                  std::function<bool()> is_held, RemoteReply reply);
+                  ReleaseRead release, RemoteReply reply);
 
 }  // namespace barnabas::broker
 

@@ -105,7 +105,15 @@ void CutServer::Serve(const internal::v1::BundleCall& call,
     return !needed.contains(hold.first);
   });
   until_ = absl::InfiniteDuration();
-  WriteBundles(context_, call, is_held,
+  const auto release = [=, this](const std::vector<TopicPartition>& read) {
+    if (!is_held()) return false;
+    for (const TopicPartition& key : read) {
+      if (const auto hold = holds_.extract(key))
+        hold.mapped().partition->tier().LimitCompaction();
+    }
+    return true;
+  };
+  WriteBundles(context_, call, release,
                [=, this](absl::StatusOr<RemoteAnswer> answer) {
                  if (is_held()) Release();
                  reply(std::move(answer));

@@ -86,8 +86,9 @@ void LogRestore::Continue(const std::shared_ptr<Partition>& partition) {
     return Run(partition, [](log::PartitionLog*) { return absl::OkStatus(); });
   if (!cuts_.contains(partition->key()))
     return End(*partition, NotYet("the point is not loaded"));
-  const std::shared_ptr<const archive::Cut> cut(source_,
-                                                cuts_.at(partition->key()));
+  std::shared_ptr<const archive::Cut> cut(source_, cuts_.at(partition->key()));
+  if (!remote.HasRecords() && cut->remote().end() > cut->start())
+    cut = std::make_shared<archive::Cut>(archive::WithoutChunks(*cut));
   const auto& pieces = cut->pieces();
   const auto next = std::partition_point(
       pieces.begin(), pieces.end(),

@@ -10,6 +10,7 @@
 #include "metadata/image/snapshot_bytes.h"
 #include "proto/types/backoff.h"
 #include "proto/types/error.h"
+#include "proto/types/error_proto.h"
 #include "proto/types/internal_topics.h"
 #include "proto/types/status_macros.h"
 
@@ -19,6 +20,14 @@ namespace {
 using archive::Cut;
 
 constexpr char kPointProblem[] = "the backup gets no complete point";
+
+constexpr absl::Duration kSlowPoint = absl::Minutes(5);
+
+absl::Status SlowUploads(const std::string& effect) {
+  return MakeError(ErrorCode::kRemoteUnavailable, effect,
+                   "wait, or check the speed of the store and "
+                   "remote.upload.max.bytes.per.second");
+}
 
 bool HasBackups(const archive::Point& point) {
   return std::any_of(point.partitions().begin(), point.partitions().end(),
@@ -36,8 +45,22 @@ absl::Duration PointKeeper::Age() const {
   return absl::Milliseconds(keeps_ ? context_->WallMs() - current_ms_ : 0);
 }
 
+void PointKeeper::OnMissing(const archive::Objects& missing) {
+  missing_.clear();
+  for (const auto& [name, size] : missing) {
+    if (name.starts_with("bundles/") || name.starts_with("points/"))
+      missing_.insert(name);
+  }
+}
+
 void PointKeeper::Tick(bool is_keeper) {
-  if (attempt_ != nullptr) return;
+  if (attempt_ != nullptr) {
+    if (context_->Now() - began_ > kSlowPoint)
+      context_->Note(kPointProblem,
+                     SlowUploads("the point has not ended after " +
+                                 absl::FormatDuration(kSlowPoint)));
+    return;
+  }
   const image::ClusterImage image = context_->image();
   if (!std::exchange(keeps_, is_keeper)) {
     const int64_t complete_ms = image.remote_store().complete_ms();
@@ -71,26 +94,26 @@ void PointKeeper::Begin() {
   attempt.time_ms = context_->WallMs();
   attempt.before = context_->image();
   const image::RemoteStore& store = attempt.before.remote_store();
-  if (store.point() != previous_name_) {
-    return context_->archive().LoadPoint(
-        store.point(), [this, name = store.point()](const auto& point) {
-          if (!point.ok() &&
-              CodeOf(point.status()) != ErrorCode::kCorruptRecord)
-            return End(point.status());
-          LOG_IF(WARNING, !point.ok())
-              << "The next point uploads all its bundles again: "
-              << point.status().message();
-          previous_ = point.value_or(std::make_shared<archive::Point>());
-          previous_name_ = name;
-          Begin();
-        });
+  const std::string& name =
+      store.point().empty() ? store.source() : store.point();
+  if (name != previous_name_) {
+    return context_->archive().LoadPoint(name, [this, name](const auto& point) {
+      if (!point.ok() && CodeOf(point.status()) != ErrorCode::kCorruptRecord)
+        return End(point.status());
+      LOG_IF(WARNING, !point.ok())
+          << "The next point uploads all its bundles again: "
+          << point.status().message();
+      previous_ = point.value_or(std::make_shared<archive::Point>());
+      previous_name_ = name;
+      Begin();
+    });
   }
   attempt.topics = BackedUpTopics(attempt.before);
   if (attempt.topics.empty() && !HasBackups(*previous_) &&
       store.source().empty())
     return End(absl::OkStatus());
   attempt.id = context_->Draw();
-  attempt.distrusts = distrusts_;
+
   Collect(internal::v1::CutCall::STEP_PAUSE);
 }
 
@@ -158,6 +181,12 @@ absl::Status PointKeeper::Plan(const image::ClusterImage& image) {
   attempt.uploads.clear();
   *attempt.point.mutable_bundles() = previous_->bundles();
   auto earlier = archive::CutsOf(*previous_);
+  const bool restores = !image.remote_store().source().empty();
+  // Of the restored point, only the pieces that no leader uploads are kept.
+  if (restores)
+    std::erase_if(earlier, [&](const auto& each) {
+      return attempt.topics.contains(each.first.topic);
+    });
   absl::Status status;
   image.ForEachTopic([&](const image::TopicState& topic) {
     const bool backed_up = attempt.topics.contains(topic.id);
@@ -184,8 +213,7 @@ absl::Status PointKeeper::Plan(const image::ClusterImage& image) {
       cut.set_start(std::max(source.start(), remote.start()));
       cut.set_end(std::max({source.end(), remote.end(), cut.start()}));
       if (remote.version() > 0) *cut.mutable_remote() = remote;
-      if (!image.remote_store().source().empty() &&
-          source.end() < remote.restored_end())
+      if (restores && (known ? source.end() : 0) < remote.restored_end())
         status.Update(
             NotYet(NameOfCut(image, cut) + " is still being restored"));
       if (!backed_up) {
@@ -210,7 +238,12 @@ absl::Status PointKeeper::Plan(const image::ClusterImage& image) {
 void PointKeeper::PlanPieces(const image::PartitionState& state,
                              const Cut* previous, int64_t lag_max_ms,
                              Cut* cut) {
-  if (previous != nullptr && !attempt_->distrusts &&
+  const auto is_missing = [this](const internal::v1::Piece& piece) {
+    return missing_.contains(previous_->bundles(piece.bundle()).name());
+  };
+  if (previous != nullptr &&
+      std::none_of(previous->pieces().begin(), previous->pieces().end(),
+                   is_missing) &&
       state.loss.epoch.value() <= previous->chain().leader_epoch())
     archive::CarryPieces(*previous, cut);
   if (cut->coverage() != Cut::COVERAGE_COMPLETE) return;
@@ -236,12 +269,13 @@ bool PointKeeper::IsUnchanged() const {
   // The previous point has added two entries to the metadata.
   const auto& cuts = attempt_->point.partitions();
   return attempt_->before.version().value() == previous_->base_version() + 2 &&
-         attempt_->uploads.empty() &&
+         attempt_->uploads.empty() && !missing_.contains(previous_name_) &&
          std::equal(cuts.begin(), cuts.end(), previous_->partitions().begin(),
                     previous_->partitions().end(),
                     [](const Cut& a, const Cut& b) {
                       return a.start() == b.start() && a.end() == b.end() &&
-                             a.coverage() == b.coverage();
+                             a.coverage() == b.coverage() &&
+                             a.pieces_size() == b.pieces_size();
                     });
 }
 
@@ -263,10 +297,13 @@ void PointKeeper::UploadBundles() {
           for (const Cut& each : asked.partitions())
             attempt_->cuts.at(archive::KeyOf(each))
                 ->set_coverage(Cut::COVERAGE_PARTIAL);
-          attempt_->lack.Update(answer.status());
-          if (!answer.ok())
-            return done(failures_ < kAttemptsBeforePartial ? answer.status()
-                                                           : absl::OkStatus());
+          const absl::Status lack = answer.ok() && answer->has_omission()
+                                        ? FromProto(answer->omission())
+                                        : answer.status();
+          attempt_->lack.Update(lack);
+          if (!lack.ok() && failures_ < kAttemptsBeforePartial)
+            return done(lack);
+          if (!answer.ok()) return done(absl::OkStatus());
           for (const Cut& each : answer->partitions()) {
             const auto cut = attempt_->cuts.find(archive::KeyOf(each));
             if (cut != attempt_->cuts.end())
@@ -290,11 +327,9 @@ void PointKeeper::Write() {
   if (!archive::IsValid(point)) return End(MalformedPeerMessage());
   for (const Cut& cut : point.partitions()) {
     if (cut.coverage() == Cut::COVERAGE_PARTIAL && attempt.lack.ok())
-      attempt.lack = MakeError(
-          ErrorCode::kRemoteUnavailable,
-          "the uploads of " + NameOfCut(attempt.after, cut) + " are far behind",
-          "wait, or check the speed of the store and "
-          "remote.upload.max.bytes.per.second");
+      attempt.lack =
+          SlowUploads("the uploads of " + NameOfCut(attempt.after, cut) +
+                      " are far behind");
   }
   archive::DropUnusedBundles(&point);
   point.set_base_version(attempt.before.version().value());
@@ -320,7 +355,6 @@ void PointKeeper::Write() {
             previous_name_ = store.point();
             previous_ =
                 std::make_shared<archive::Point>(std::move(attempt_->point));
-            if (attempt_->distrusts) distrusts_ = false;
           }
           End(committed.status());
         });

@@ -32,8 +32,8 @@ class PointKeeper {
 
   // Begins a point if one is due.
   void Tick(bool is_keeper);
-  // The next point uses no earlier bundle, because some are missing.
-  void DistrustBundles() { distrusts_ = true; }
+  // The next point replaces the bundles and the point among these objects.
+  void OnMissing(const archive::Objects& missing);
   // The age of the newest state that a complete point has. It is 0 on other
   // brokers.
   absl::Duration Age() const;
@@ -48,7 +48,7 @@ class PointKeeper {
     image::ClusterImage before;
     image::ClusterImage after;
     std::set<TopicId> topics;
-    bool distrusts = false;
+
     // What the leaders have reported.
     Cuts reported;
 
@@ -75,7 +75,7 @@ class PointKeeper {
   RemoteContext* const context_;
 
   bool keeps_ = false;
-  bool distrusts_ = false;
+  std::set<std::string> missing_;
   int failures_ = 0;
   // When the last attempt began and ended.
   absl::Duration began_ = -absl::InfiniteDuration();

@@ -29,6 +29,22 @@ std::optional<archive::PointName> NewestPointOf(
                                                          : store.point());
 }
 
+// Adds how many topics keep the cluster from taking an empty store.
+absl::Status WithTieredTopics(const absl::Status& error,
+                              const image::ClusterImage& image) {
+  int count = 0;
+  image.ForEachTopic([&](const image::TopicState& each) {
+    count += config::IsTiered(image, each) ? 1 : 0;
+  });
+  if (count == 0) return error;
+  return MakeError(
+      CodeOf(error), std::string(error.message()),
+      absl::StrCat(HintOf(error),
+                   "; only if the store is lost for good, turn tiering off for "
+                   "the topics of barnabas remote status (",
+                   count, " left)"));
+}
+
 void TryCalls(archive::Archive* store, const std::string& name,
               const archive::Done& done) {
   store->Put(name, name, [=](const absl::Status& put) {
@@ -136,11 +152,7 @@ void RemoteAdmin::Verify(const Done<v1::VerifyRemoteResponse>& done) {
           }
           end(response);
         };
-    context_->archive().LoadPoint(
-        name->ToString(), [=, this](const auto& point) {
-          point.ok() ? context_->archive().Verify(*point, answer)
-                     : answer(point.status());
-        });
+    context_->archive().Verify(name->ToString(), answer);
   });
 }
 
@@ -159,10 +171,13 @@ void RemoteAdmin::Check(const Done<v1::CheckRemoteResponse>& done) {
       context_->archive().ReadCatalog(
           /*whole=*/false,
           [=, this](const absl::StatusOr<archive::Catalog>& catalog) {
-            if (!catalog.ok()) return answer(catalog.status());
+            if (!catalog.ok())
+              return answer(WithTieredTopics(catalog.status(), image));
             const absl::Status owned = unused && catalog->claim.empty()
                                            ? absl::OkStatus()
                                            : catalog->CheckOwner(image);
+            if (!owned.ok() && catalog->claim.empty())
+              return answer(WithTieredTopics(owned, image));
             if (!owned.ok() || image.remote_store().read_only())
               return answer(owned);
             // If it is left behind, a sweep deletes it.

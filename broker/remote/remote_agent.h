@@ -59,7 +59,8 @@ class RemoteAgent {
   LogRestore restore_{&context_, [this] { Wake(); }};
   CutServer cuts_{&context_};
   PointKeeper points_{&context_};
-  Sweep sweep_{&context_, [this] { points_.DistrustBundles(); }};
+  Sweep sweep_{&context_,
+               [this](const auto& missing) { points_.OnMissing(missing); }};
   RemoteAdmin admin_{&context_};
 
   env::Gauge* const upload_lag_;

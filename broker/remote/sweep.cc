@@ -17,6 +17,11 @@ constexpr char kSweepProblem[] = "old objects are not deleted";
 constexpr char kMissingProblem[] = "the store is damaged";
 constexpr size_t kDeletionsAtOnce = 8;
 
+bool HasPrefix(const archive::Objects& objects, const std::string& prefix) {
+  const auto first = objects.lower_bound(prefix);
+  return first != objects.end() && first->first.starts_with(prefix);
+}
+
 std::string OwnerText(const image::ClusterImage& image,
                       const std::string& name) {
   const image::TopicState* const topic = image.FindTopic(
@@ -28,6 +33,10 @@ std::string OwnerText(const image::ClusterImage& image,
 
 int64_t Sweep::WindowMs() const {
   return config::ClusterConfigOf(context_->image()).remote_restore_window_ms();
+}
+
+archive::Window Sweep::RestoreWindow() const {
+  return {context_->WallMs() - WindowMs(), context_->WallMs()};
 }
 
 void Sweep::ReadOwnCatalog(bool whole,
@@ -69,8 +78,10 @@ void Sweep::Tick(bool is_keeper) {
   if (failures_ > 0)
     pause = DoubledDelay({absl::Milliseconds(500), pause}, failures_);
   const std::string point = context_->image().remote_store().point();
-  if (std::exchange(context_->sweep_wanted, false))
+  if (std::exchange(context_->sweep_wanted, false)) {
     ended_ = -absl::InfiniteDuration();
+    failures_ = 0;
+  }
   if (context_->Now() < ended_ + pause || !context_->MayWrite() ||
       point.empty())
     return;
@@ -79,38 +90,65 @@ void Sweep::Tick(bool is_keeper) {
 }
 
 void Sweep::FindMissing(const std::string& point) {
-  const auto note =
+  context_->archive().Verify(
+      point,
       [this](const absl::StatusOr<archive::Archive::Verified>& verified) {
-        absl::Status damage = verified.status();
-        if (!damage.ok() && CodeOf(damage) != ErrorCode::kCorruptRecord)
-          return End(damage);
-        missing_ = damage.ok() ? std::ssize(verified->missing) : 1;
-        if (damage.ok() && missing_ > 0) {
-          damage = remote::DamagedObject(absl::StrCat(
-              "it lacks ", missing_, " of ", verified->objects,
-              " objects, such as ", verified->missing.begin()->first,
-              OwnerText(context_->image(), verified->missing.begin()->first)));
-          const auto bundle = verified->missing.lower_bound("bundles/");
-          if (bundle != verified->missing.end() &&
-              bundle->first.starts_with("bundles/"))
-            on_missing_bundle_();
-        }
+        if (!verified.ok()) return End(verified.status());
+        const archive::Objects& missing = verified->missing;
+        missing_ = std::ssize(missing);
+        const absl::Status damage =
+            missing.empty()
+                ? absl::OkStatus()
+                : remote::DamagedObject(absl::StrCat(
+                      "it lacks ", missing_, " of ", verified->objects,
+                      " objects, such as ", missing.begin()->first,
+                      OwnerText(context_->image(), missing.begin()->first)));
         context_->Note(kMissingProblem, damage, v1::HEALTH_KIND_REMOTE_DAMAGED);
+        on_missing_(missing);
         // Earlier points may be the only intact ones.
-        damage.ok() ? FindGarbage() : End(damage);
-      };
-  context_->archive().LoadPoint(point, [=, this](const auto& loaded) {
-    loaded.ok() ? context_->archive().Verify(*loaded, note)
-                : note(loaded.status());
-  });
+        damage.ok() ? FindGarbage() : Repair(missing, damage);
+      });
+}
+
+void Sweep::Repair(const archive::Objects& missing,
+                   const absl::Status& damage) {
+  const image::ClusterImage image = context_->image();
+  std::vector<std::pair<TopicPartition, BrokerId>> replicas;
+  image.parts()->remote.ForEach(
+      [&](const TopicPartition& key, const image::RemoteLink& each) {
+        if (each->manifest().empty() ||
+            !HasPrefix(missing, absl::StrCat(key.topic.ToString(), "/",
+                                             key.partition.value(), "/")))
+          return;
+        for (const BrokerId id : image.FindPartition(key)->isr)
+          replicas.emplace_back(key, id);
+      });
+  const auto ask = [=, this](size_t i, const archive::Done& done) {
+    const TopicPartition key = replicas[i].first;
+    RemoteCall call;
+    call.set_partition(key.ToString());
+    call.set_leader_epoch(image.FindPartition(key)->leader_epoch.value());
+    call.set_repair(true);
+    context_->Call(replicas[i].second, call,
+                   std::min(image.RemoteOf(key).size_bytes(), kGiB),
+                   [=](const auto& answer) {
+                     // The next sweep finds what is still missing.
+                     LOG_IF(WARNING, !answer.ok())
+                         << "The objects of partition " << key
+                         << " were not repaired: " << answer.status().message();
+                     done(absl::OkStatus());
+                   });
+  };
+  archive::RunSteps(replicas.size(), 1, ask,
+                    [=, this](const absl::Status&) { End(damage); });
 }
 
 void Sweep::FindGarbage() {
   ReadOwnCatalog(
       /*whole=*/true, [this](const absl::StatusOr<archive::Catalog>& catalog) {
         if (!catalog.ok()) return End(catalog.status());
-        const auto root = catalog->ChooseRoot(context_->image(),
-                                              context_->WallMs() - WindowMs());
+        const auto root =
+            catalog->ChooseRoot(context_->image(), RestoreWindow());
         if (!root.has_value()) return End(absl::OkStatus());
         found_.set_root(root->ToString());
         LoadRule(found_.root(), [this](const absl::StatusOr<Rule>& rule) {
@@ -153,8 +191,7 @@ void Sweep::Serve(const internal::v1::SweepCall& call,
         if (!catalog.ok()) return reply(catalog.status());
         const auto root = archive::PointName::Parse(call.root());
         if (!root.has_value() ||
-            !catalog->PermitsRoot(*root, context_->image(),
-                                  context_->WallMs() - WindowMs()))
+            !catalog->PermitsRoot(*root, context_->image(), RestoreWindow()))
           return reply(NotYet("the restore window still needs earlier points"));
         LoadRule(call.root(), [=](const absl::StatusOr<Rule>& rule) {
           if (!rule.ok()) return reply(rule.status());

@@ -6,7 +6,8 @@
 // checks the claim, and deletes. A restore writes its claim before it reads the
 // floor, so one of the two notices the other.
 //
-// The listing also finds missing objects. It runs on the loop of the context.
+// The listing also finds missing objects, which replicas then upload again. It
+// runs on the loop of the context.
 #ifndef BARNABAS_BROKER_REMOTE_SWEEP_H_
 #define BARNABAS_BROKER_REMOTE_SWEEP_H_
 
@@ -25,8 +26,10 @@ class Sweep {
   // With more, the next sweep follows at once.
   static constexpr size_t kNamesMax = 20'000;
 
-  Sweep(RemoteContext* context, std::function<void()> on_missing_bundle)
-      : context_(context), on_missing_bundle_(std::move(on_missing_bundle)) {}
+  using OnMissing = std::function<void(const archive::Objects&)>;
+
+  Sweep(RemoteContext* context, OnMissing on_missing)
+      : context_(context), on_missing_(std::move(on_missing)) {}
 
   // Begins a sweep if one is due.
   void Tick(bool is_keeper);
@@ -38,17 +41,20 @@ class Sweep {
   using Rule = std::shared_ptr<const archive::GarbageRule>;
 
   int64_t WindowMs() const;
+  archive::Window RestoreWindow() const;
   void ReadOwnCatalog(bool whole,
                       const archive::Result<archive::Catalog>& done);
   void LoadRule(const std::string& root, const archive::Result<Rule>& done);
   void FindMissing(const std::string& point);
+  // Asks the replicas of the damaged partitions.
+  void Repair(const archive::Objects& missing, const absl::Status& damage);
   void FindGarbage();
   void Confirm();
   void Delete();
   void End(const absl::Status& status);
 
   RemoteContext* const context_;
-  const std::function<void()> on_missing_bundle_;
+  const OnMissing on_missing_;
 
   bool running_ = false;
   absl::Duration ended_ = -absl::InfiniteDuration();

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/partition/batch_verification.h"
 #include "broker/remote/eviction.h"
+#include "broker/remote/object_repair.h"
 #include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -407,6 +408,7 @@ void TieredReplica::Serve(const RemoteCall& call, const RemoteReply& reply) {
       end(answer);
     });
   }
+  if (call.has_repair()) return Repair(done);
   if (call.has_expire()) {
     const Offset end =
         std::min(Offset(call.expire()),
@@ -426,6 +428,19 @@ void TieredReplica::Serve(const RemoteCall& call, const RemoteReply& reply) {
   context_->Await(is_ready, [self = shared_from_this(), call, done] {
     self->Witness(call, done);
   });
+}
+
+void TieredReplica::Repair(const archive::Done& done) {
+  const auto view = ViewIn(context_->image());
+  if (!view.ok()) return done(view.status());
+  if (slots_->uploads >= kChunksAtOnce)
+    return done(NotYet("it uploads too many other chunks"));
+  ++slots_->uploads;
+  RepairObjects(context_, *view,
+                [slots = slots_, done](const absl::Status& status) {
+                  --slots->uploads;
+                  done(status);
+                });
 }
 
 void TieredReplica::Witness(const RemoteCall& call, const archive::Done& done) {

@@ -76,6 +76,7 @@ class TieredReplica : public std::enable_shared_from_this<TieredReplica> {
                   const remote::Uploads::Outcome& written);
   void EndUpload(const absl::Status& status);
   void AskCleanEnds();
+  void Repair(const archive::Done& done);
   void Witness(const RemoteCall& call, const archive::Done& done);
   void Commit(int32_t epoch, LogIndex previous,
               const remote::Uploads::Outcome& checked,

@@ -20,7 +20,8 @@ absl::Status CheckStarted(const image::ClusterImage& image) {
   if (image.version() >= LogIndex(0)) return absl::OkStatus();
   return MakeError(ErrorCode::kBrokerNotAvailable,
                    "the broker is starting and has no metadata yet",
-                   "try again in a moment");
+                   "try again in a moment; empty nodes wait for barnabas "
+                   "quorum begin or barnabas cluster restore");
 }
 
 absl::Status Authorize(const access::Caller& caller, v1::Operation operation,

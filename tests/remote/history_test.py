@@ -7,6 +7,7 @@ import unittest
 from harness import dev_cluster
 from harness.memory import memory_mib
 from kafka import clients
+from kafka.answers import messages, wire
 from remote import stores
 from remote.nodes import EVICTING, TIERED, Nodes
 
@@ -175,6 +176,41 @@ class FaultsTest(SharedCluster):
         self.assertEqual([], nodes.lines('dlq.patient'))
         nodes.cli('queue delete patient --yes')
 
+    def test_kafka_lists_the_ends_of_both_tiers(self):
+        self.evicted('ends')
+        leader = self.nodes.partitions('ends')[0]['partition']['leader']
+        with wire.Connection(self.nodes.address(leader, 'kafka')) as kafka:
+            # The start, the local start, the last upload and the next one.
+            found = [kafka.call('ListOffsets', **messages.list_offsets(
+                (messages.Topic('ends'), 0, time))).topics[0].partitions[0]
+                for time in (-2, -4, -5, -6)]
+        self.assertEqual([0, 1000, 999, 1000], [each.offset for each in found])
+
+    def test_a_poll_of_a_hanging_store_is_not_empty(self):
+        names = self.objects(self.evicted('hanging'))
+        poll = ("""rpc Poll -d '{"topic": {"name": "hanging"}, "partitions": """
+                """[{"begin": {"start": true}}]}' 2>&1""")
+        with self.store.hanging(names):
+            self.assertIn('being downloaded', self.nodes.cli(poll, check=False))
+        self.nodes.wait_for('records', lambda: '"records"' in self.nodes.cli(
+            poll, check=False))
+
+    def test_replicas_upload_lost_objects_again(self):
+        nodes = self.nodes
+        nodes.cli(f'topic create again -p 1 {TIERED} -c segment.ms=1s')
+        for end in ('10', '20'):
+            nodes.run('seq 9 | barnabas produce again --transactional-id again')
+            nodes.wait_for('a chunk', lambda end=end: end == nodes.partitions(
+                'again')[0].get('remoteEnd'))
+        nodes.await_point()
+        for name in self.objects(nodes.ask('topic describe again')['id']):
+            self.store.delete(name)
+        nodes.wait_for('the repair', lambda: 0 == nodes.run(
+            'barnabas remote verify', check=False).returncode)
+        nodes.cli(f'topic alter again {EVICTING} --yes')
+        nodes.await_eviction('again')
+        self.assertEqual(2 * numbers(1, 9), nodes.lines('again'))
+
     def test_local_limits_need_no_other_setting(self):
         nodes = self.nodes
         nodes.cli(f'topic create ahead -p 1 {EVICTING}')
@@ -248,7 +284,7 @@ class FaultsTest(SharedCluster):
         nodes.cli('produce kept', feed='1001\n')
         self.assertEqual(numbers(1, 1001), nodes.lines('kept'))
         nodes.cli('config set cluster remote.restore.window.ms=1s')
-        self.assertIn('deletes about 1,000 of 1,001', nodes.cli(
+        self.assertIn('deletes up to 1,000 of 1,001', nodes.cli(
             'topic alter kept -c remote.storage.enable=false '
             '-c remote.log.delete.on.disable=true --yes 2>&1'))
         nodes.wait_for('the sweep', lambda: not self.objects(topic_id))
@@ -279,6 +315,8 @@ class FaultsTest(SharedCluster):
         nodes.stop(100)
         nodes.start(100)
         nodes.await_finding('REMOTE_UNAVAILABLE')
+        self.assertIn('(1 left)',
+                      nodes.cli('remote check 2>&1', check=False))
         nodes.cli('config set cluster remote.storage.enable=false '
                   'remote.log.delete.on.disable=true --yes')
         nodes.wait_for('the check', lambda: 'OK' in nodes.cli(

@@ -3,15 +3,17 @@
     restore_test.py TRANSACTION_DRIVER BARNABAS BROKER CONTROLLER [TEST…]
 """
 
+import concurrent.futures
 import datetime
 import os
+import socket
 import sys
 import unittest
 
 from harness import dev_cluster
 from kafka import clients
 from remote import stores
-from remote.nodes import EVICTING, TIERED, Nodes
+from remote.nodes import EVICTING, PATIENCE_S, TIERED, Nodes
 
 DRIVER = os.path.realpath(sys.argv.pop(1))
 TELLERS = ('ann', 'bob', 'eve')
@@ -152,6 +154,92 @@ class RestoreTest(unittest.TestCase):
         new.start_all()
         new.restore()
         self.assertEqual(positions, self.check_books(new))
+
+    def test_a_lost_manifest_costs_only_its_chunks(self):
+        old = self.old
+        topics = ['lost', 'empty', 'kept']
+        for topic in topics:
+            old.cli(f'topic create {topic} -p 1 {EVICTING}')
+            old.cli(f'produce {topic}', feed='1\n')
+        for topic in topics:
+            old.await_eviction(topic)
+        old.cli('topic alter lost -c local.retention.ms=1d')
+        old.cli('produce lost', feed='2\n')
+        old.await_point()
+        ids = tuple(old.ask(f'topic describe {each}')['id']
+                    for each in topics[:2])
+        old.destroy()
+        for name in self.store.names():
+            if name.startswith(ids):
+                self.store.delete(name)
+        old.start_all()
+        self.assertIn('--partial', old.restore(check=False).stderr)
+        old.restore('--partial --timeout 100s')
+        old.cli('produce empty', feed='3\n')
+        self.assertEqual([['1=2'], ['1=3'], ['0=1']],
+                         [old.lines(each, "-f '%o=%v '") for each in topics])
+        old.cli('remote verify')
+
+    def test_the_backup_outlasts_lost_objects_and_a_restore(self):
+        old = self.old
+        topics = ['stopped', 'running']
+        for topic in topics:
+            before = self.store.names()
+            old.cli(f'topic create {topic} -p 1 {TIERED}')
+            old.cli(f'produce {topic}', feed='1\n')
+            old.await_point()
+        old.cli('topic alter stopped -c remote.log.copy.disable=true')
+        for folder in ('bundles/', 'points/'):
+            old.await_point()
+            old.cli('remote verify')
+            self.store.delete(max(each for each in self.store.names() - before
+                                  if each.startswith(folder)))
+            count = len(self.store.names())
+            old.wait_for('the repair', lambda count=count: 0 == old.run(
+                'barnabas remote verify', check=False).returncode and
+                len(self.store.names()) > count)
+        for _ in range(2):
+            old.destroy()
+            old.start_all()
+            old.restore()
+            self.assertEqual([['1'], ['1']], list(map(old.lines, topics)))
+
+    def test_a_damaged_log_does_not_stop_the_backup_of_others(self):
+        self.old.destroy()
+        nodes = self.enterContext(Nodes(self.store.section, brokers=1)).begin()
+        nodes.cli('topic create bad good -p 1')
+        nodes.cli('produce bad', feed='intact\n')
+        nodes.cli('produce good', feed='1\n')
+        [path] = nodes.data(100).glob(
+            nodes.ask('topic describe bad')['id'] + '-0/*.log')
+        nodes.wait_for('the file', lambda: b'intact' in path.read_bytes())
+        with path.open('r+b') as file:
+            file.seek(path.read_bytes().index(b'intact'))
+            file.write(b'broken')
+        nodes.cli('config set cluster remote.storage.enable=true')
+        nodes.await_finding('no complete point.*bad:0')
+        nodes.wait_for('a point',
+                       lambda: 'PARTIAL' in nodes.cli('remote points'))
+        self.assertRegex(nodes.restore('--partial --dry-run').stdout,
+                         r'bad +1 +PARTIAL.*\ngood +1 +ALL')
+
+    def test_a_restore_takes_the_last_point_before_its_claim(self):
+        self.old.cli(f'topic create notes -p 1 {TIERED}')
+        self.old.await_point()
+        new = self.empty_nodes(brokers=1)
+        new.destroy()
+        host, port = new.address(1, 'peer').split(':')
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            # The command calls the controller after it has chosen a point.
+            with socket.create_server((host, int(port))) as server:
+                restore = pool.submit(new.restore)
+                server.settimeout(PATIENCE_S)
+                server.accept()[0].close()
+            self.old.cli('produce notes', feed='late\n')
+            self.old.await_point()
+            new.start_all()
+            restore.result()
+        self.assertEqual(['late'], new.lines('notes'))
 
     def test_a_drill_returns_a_deleted_topic(self):
         old = self.old

@@ -1,9 +1,11 @@
 """The two kinds of stores, with one interface. STORE=s3 chooses the bucket."""
 
 import contextlib
+import fcntl
 import os
 import pathlib
 import re
+import signal
 import tempfile
 
 from storage.object import s3_server
@@ -41,6 +43,16 @@ class Folder(contextlib.ExitStack):
     def delete(self, name):
         (self.path / name).unlink()
 
+    @contextlib.contextmanager
+    def hanging(self, names):
+        """Whoever opens a leased file waits, and its holder gets SIGIO."""
+        signal.signal(signal.SIGIO, signal.SIG_IGN)
+        with contextlib.ExitStack() as files:
+            for name in names:
+                fcntl.fcntl(files.enter_context((self.path / name).open()),
+                            fcntl.F_SETLEASE, fcntl.F_WRLCK)
+            yield
+
 
 class Bucket(s3_server.Server):
 
@@ -73,6 +85,14 @@ class Bucket(s3_server.Server):
 
     def delete(self, name):
         self.curl(f'/a/{name}', '-X', 'DELETE')
+
+    @contextlib.contextmanager
+    def hanging(self, _):
+        self.process.send_signal(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            self.process.send_signal(signal.SIGCONT)
 
 
 def chosen(*place):

@@ -18,7 +18,7 @@ class CatalogTest : public testing::Test {
         PointName{version, previous, version, 7, 1, complete, "ab"}.ToString());
   }
   int64_t RootBefore(int64_t time_ms) const {
-    return catalog_.ChooseRoot(builder_.image(), time_ms)
+    return catalog_.ChooseRoot(builder_.image(), {time_ms, 100})
         .value_or(PointName())
         .version;
   }
@@ -47,6 +47,16 @@ TEST_F(CatalogTest, ARootIsCompleteCommittedAndOutsideTheWindow) {
   EXPECT_EQ(RootBefore(9), 0);
   EXPECT_EQ(RootBefore(39), 10);
   EXPECT_EQ(RootBefore(99), 40);
+}
+
+TEST_F(CatalogTest, AWrongTimeNeitherShortensNorStopsTheWindow) {
+  catalog_.Add(PointName{5, 0, 9999, 7, 1, true, "ab"}.ToString());
+  AddPoint(10, 5);
+  AddPoint(20, 10);
+  catalog_.Add(PointName{30, 20, 1, 7, 1, true, "ab"}.ToString());
+  AddPoint(40, 30);
+  EXPECT_EQ(RootBefore(15), 10);
+  EXPECT_EQ(RootBefore(25), 30);
 }
 
 TEST_F(CatalogTest, RootsFollowTheClaim) {

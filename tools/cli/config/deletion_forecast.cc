@@ -267,7 +267,8 @@ bool MayEndTiering(const v1::SettingValue& setting) {
          !absl::EqualsIgnoreCase(setting.value(), "true");
 }
 
-// Counts the evicted records of a topic whose tiering ends.
+// The end of tiering deletes the records that any replica has evicted. A new
+// follower has none of the uploaded ones, whatever the leader has.
 absl::StatusOr<DeletionForecast> ForecastEvicted(client::Admin& admin,
                                                  const std::string& topic) {
   v1::ListOffsetsRequest request;
@@ -277,14 +278,14 @@ absl::StatusOr<DeletionForecast> ForecastEvicted(client::Admin& admin,
   for (const v1::PartitionOffsets& each : reply.partitions()) {
     if (each.has_error()) return FromProto(each.error());
     forecast.stored += each.high_watermark() - each.log_start();
-    if (each.has_local_start())
-      forecast.records += each.local_start() - each.log_start();
+    forecast.records +=
+        std::max<int64_t>(0, each.remote_end() - each.log_start());
   }
   forecast.estimated = true;
   forecast.message = absl::StrCat(
-      "topic ", topic, ": this change deletes about ",
+      "topic ", topic, ": this change deletes up to ",
       CountText(forecast.records), " of ", CountText(forecast.stored),
-      " records, which are only in the object store.");
+      " records: those that some replica has left to the object store.");
   return forecast;
 }
 

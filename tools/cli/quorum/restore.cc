@@ -162,7 +162,8 @@ absl::Status StoreRestore::Choose(archive::Catalog catalog, int64_t at_ms) {
   }
   ASSIGN_OR_RETURN(const auto verified,
                    Await<absl::StatusOr<archive::Archive::Verified>>(
-                       &archive::Archive::Verify, point_));
+                       &archive::Archive::Verify, inputs_.source));
+  inputs_.missing = verified.missing;
   if (verified.missing.empty()) return absl::OkStatus();
   const std::string lack = absl::StrCat(
       "the store lacks ", verified.missing.size(), " of the ", verified.objects,
@@ -326,14 +327,16 @@ absl::Status StoreRestore::Claim(int64_t at_ms) {
   const std::string claim = archive::ClaimName(
       inputs_.version, source_.cluster_id(), inputs_.first_start_id);
   RETURN_IF_ERROR(Await<absl::Status>(&archive::Archive::Mark, claim));
-  // Until the claim, the former cluster could still delete the point.
+  // Until the claim, the former cluster could still add and delete points.
   ASSIGN_OR_RETURN(const archive::Catalog catalog, ReadCatalog());
   if (catalog.claim != claim)
     return MakeError(ErrorCode::kVersionMismatch,
                      "another restore has claimed the store meanwhile",
                      "barnabas cluster health");
-  return name_.version < catalog.floor ? Choose(catalog, at_ms)
-                                       : absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto newest,
+                   catalog.ChoosePoint(at_ms, flags_.partial));
+  return newest.ToString() != inputs_.source ? Choose(catalog, at_ms)
+                                             : absl::OkStatus();
 }
 
 absl::Status StoreRestore::AwaitPartitions(
