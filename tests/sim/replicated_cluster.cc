@@ -574,7 +574,10 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     MakeProducers();
   }
   // Uploads and points need some seconds without an outage.
-  if (tiered_ != nullptr) cluster.outages /= 2;
+  if (tiered_ != nullptr) {
+    cluster.outages /= 2;
+    cluster.moves = 0.02;
+  }
   if (has_wrong_state_) {
     // The replicas need time to catch up between the faults.
     cluster.outages = 0.2;
@@ -637,6 +640,14 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
                           .full_disks = faults.counts().full_disks > 0});
   }
   outcome_.broken = controller_checker_.broken();
+  if (outcome_.broken.empty() && tiered_ != nullptr && !has_wrong_state_ &&
+      Draw(4) == 0) {
+    outcome_.broken = tiered_->LoseAllReplicas([this](const auto& request) {
+      if (ControllerNode* const leader = LeaderAmong(controllers_))
+        leader->driver().Submit(request, [](const auto&) {});
+      scheduler_.RunFor(absl::Milliseconds(200));
+    });
+  }
   if (outcome_.broken == ReplicationChecker::kWaitedInVain) {
     outcome_.broken.clear();
     outcome_.waited_in_vain = 1;

@@ -28,7 +28,7 @@ ReplicationFaults::ReplicationFaults(
   rates_.cut = some(0.15 * deps.outages);
   rates_.trim = some(0.04);
   rates_.compact = some(0.2);
-  rates_.move = some(0.06);
+  rates_.move = some(0.06) + deps.moves;
   rates_.minimum = some(0.05);
   rates_.all_down = some(0.02 * deps.outages) + deps.all_down;
   if (deps.before_start != nullptr) rates_.all_down += 0.008;

@@ -63,6 +63,8 @@ class ReplicationFaults {
     bool replaces_disks = true;
     // It adds to the probability that all brokers end in one step.
     double all_down = 0;
+    // The same for the move of a partition.
+    double moves = 0;
     // The partition with this index often loses its oldest segment.
     std::optional<int64_t> loses_start = std::nullopt;
   };

@@ -91,6 +91,42 @@ void TieredWorkload::Heal() {
     deps_.brokers->front()->SetRemoteClockAhead(absl::ZeroDuration());
 }
 
+std::string TieredWorkload::LoseAllReplicas(
+    absl::FunctionRef<void(const v1::ElectLeadersRequest&)> submit_and_wait) {
+  const SimPartition& lost = deps_.partitions->front();
+  if (lost.compacted || deps_.replicas->image().RemoteOf(lost.key).end() <=
+                            deps_.replicas->TrimRequested(lost.key).value())
+    return "";
+  ++checker_.counts()["lost partitions"];
+  for (const auto& broker : *deps_.brokers) {
+    if (broker->up()) broker->Kill();
+    broker->RemoveLog(lost.key);
+  }
+  for (const auto& broker : *deps_.brokers) broker->Start();
+  v1::ElectLeadersRequest request;
+  request.set_unclean(true);
+  request.add_topics()->mutable_topic()->set_name(lost.name);
+  request.mutable_topics(0)->add_partitions(0);
+  for (int round = 0; round < 300; ++round) {
+    submit_and_wait(request);
+    size_t complete = 0;
+    for (const auto& broker : *deps_.brokers) {
+      const auto replica = broker->up() ? broker->Find(lost.key) : nullptr;
+      if (replica == nullptr) continue;
+      const auto now =
+          replica->Serve(std::nullopt, broker::ReadFrom::kAnyReplica);
+      if (!now.ok()) continue;
+      if (replica->leader()->leading() && now->log_end < now->remote.end)
+        return "O2: after the loss of all logs, one leads below the remote end";
+      if (now->log_start == now->remote.start &&
+          now->high_watermark >= now->remote.end)
+        ++complete;
+    }
+    if (complete >= lost.replicas) return "";
+  }
+  return "O7: after the loss of all logs, the uploaded records are not served";
+}
+
 std::string TieredWorkload::Settle() {
   checker_.CheckStore();
   std::string missing;

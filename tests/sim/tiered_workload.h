@@ -32,6 +32,11 @@ class TieredWorkload {
   // Call it repeatedly after Heal. Returns what is still missing, or an empty
   // text.
   std::string Settle();
+  // Removes all logs of one partition, which must then continue at its remote
+  // end. Returns the violation. It ends the run, because no checker expects
+  // this loss.
+  std::string LoseAllReplicas(
+      absl::FunctionRef<void(const v1::ElectLeadersRequest&)> submit_and_wait);
 
   object::SimStore* store() { return &store_; }
   TieredChecker& checker() { return checker_; }
