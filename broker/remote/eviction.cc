@@ -10,19 +10,20 @@
 namespace barnabas::broker {
 namespace {
 
+constexpr absl::Duration kEvictionRetry = absl::Milliseconds(20);
+
 void Tighten(int64_t limit, int64_t* retention) {
   if (limit >= 0 && (*retention < 0 || limit < *retention)) *retention = limit;
 }
 
-}  // namespace
-
-absl::Status Evict(Partition& partition, const Eviction& eviction,
-                   env::WorkerPool* workers) {
+// Sets `write` unless no segment may go.
+absl::Status PrepareEviction(Partition& partition, const Eviction& eviction,
+                             env::WorkerPool* workers, env::Task* write) {
   return partition.RunOnReplica([&](PartitionSettings settings,
                                     Offset high_watermark,
                                     log::PartitionLog* log) -> absl::Status {
     if (env::Task remove = log->cleaning().TakeDeleted())
-      env::RunOnWorker(partition.loop(), workers, absl::Milliseconds(20),
+      env::RunOnWorker(partition.loop(), workers, kEvictionRetry,
                        std::move(remove));
     const log::PartitionLog::Facts facts = log->facts();
     Tighten(eviction.local_ms, &settings.retention_ms);
@@ -47,23 +48,63 @@ absl::Status Evict(Partition& partition, const Eviction& eviction,
       if (manifest == nullptr) return absl::OkStatus();
       high_watermark = std::min(high_watermark, EndOfUploaded(*log, *manifest));
     }
+    // A worker syncs the rest soon. Only a lack of space lets the loop do that.
+    if (!eviction.early_bytes.has_value())
+      high_watermark = std::min(high_watermark, facts.synced_end);
     const Offset limit = std::min({eviction.limit, remote.end, high_watermark});
-    RETURN_IF_ERROR(
-        log->AdvanceStart(KeptBy(settings, eviction.now_ms), limit).status());
-    if (eviction.aged_end > log->facts().log_start) {
-      settings.retention_bytes = 0;
-      RETURN_IF_ERROR(log->AdvanceStart(KeptBy(settings, eviction.now_ms),
-                                        std::min(limit, eviction.aged_end))
-                          .status());
-    }
+    log::KeptRange nothing;
+    nothing.bytes_max = 0;
+    *write = log->cleaning().PrepareStart(nothing,
+                                          std::min(limit, eviction.aged_end));
+    if (*write == nullptr)
+      *write = log->cleaning().PrepareStart(KeptBy(settings, eviction.now_ms),
+                                            limit);
+    return absl::OkStatus();
+  });
+}
+
+absl::Status ApplyEviction(Partition& partition) {
+  return partition.RunOnReplica([&](const PartitionSettings&, Offset,
+                                    log::PartitionLog* log) -> absl::Status {
+    const Offset before = log->facts().log_start;
+    RETURN_IF_ERROR(log->cleaning().ApplyPreparedStart());
     const Offset start = log->facts().log_start;
-    if (start == facts.log_start) return absl::OkStatus();
+    if (start == before) return absl::OkStatus();
     partition.leader()->OnLogStartAdvanced();
     if (partition.follows()) partition.FollowLogStart();
     VLOG(1) << "Partition " << partition.key()
             << " has evicted the offsets below " << start;
     return absl::OkStatus();
   });
+}
+
+void EndEviction(const std::shared_ptr<Partition>& partition,
+                 const std::function<void(absl::Status)>& done) {
+  const absl::Status status = ApplyEviction(*partition);
+  const bool lent =
+      CodeOf(status) == ErrorCode::kBrokerNotAvailable && partition->Log().ok();
+  if (!lent) return done(status);
+  partition->loop()->After(kEvictionRetry,
+                           [=] { EndEviction(partition, done); });
+}
+
+}  // namespace
+
+void Evict(const std::shared_ptr<Partition>& partition,
+           const Eviction& eviction, env::WorkerPool* workers,
+           const std::function<void(absl::Status)>& done) {
+  env::Task write;
+  const absl::Status prepared =
+      PrepareEviction(*partition, eviction, workers, &write);
+  if (write == nullptr) return done(prepared);
+  env::RunOnWorker(partition->loop(), workers, kEvictionRetry,
+                   [partition, done, write = std::move(write)]() mutable {
+                     // The folder of a closed partition may belong to another
+                     // log.
+                     if (partition->Log().ok()) write();
+                     partition->loop()->PostAlways(
+                         [partition, done] { EndEviction(partition, done); });
+                   });
 }
 
 }  // namespace barnabas::broker

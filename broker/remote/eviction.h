@@ -28,9 +28,10 @@ struct Eviction {
   std::optional<int64_t> early_bytes = std::nullopt;
 };
 
-// `workers` remove the files.
-absl::Status Evict(Partition& partition, const Eviction& eviction,
-                   env::WorkerPool* workers);
+// `workers` sync and remove the files. `done` runs on the same loop.
+void Evict(const std::shared_ptr<Partition>& partition,
+           const Eviction& eviction, env::WorkerPool* workers,
+           const std::function<void(absl::Status)>& done);
 
 }  // namespace barnabas::broker
 

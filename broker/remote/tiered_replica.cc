@@ -153,7 +153,7 @@ void TieredReplica::BeginEviction(const image::PartitionState& state,
       });
   partition_->loop()->PostAlways(
       [partition = partition_, eviction, workers = context_->workers, done] {
-        done(Evict(*partition, eviction, workers));
+        Evict(partition, eviction, workers, done);
       });
 }
 

@@ -41,6 +41,7 @@ namespace barnabas::log {
 
 class DamageScan;
 struct DamagedSpan;
+struct KeptRange;
 
 struct CompactionRequest {
   // Records at or above stay unchanged (the last stable offset).
@@ -122,6 +123,13 @@ class LogMaintenance {
   // Writes the `.txnindex` files from this offset on again, from memory. Call
   // on the writer.
   virtual void RewriteAbortedFiles(Offset from) = 0;
+
+  // PartitionLog::AdvanceStart in two steps on the writer. The first returns a
+  // task for any thread, which does the syncs, or null if nothing would go. The
+  // second does nothing if the log was trimmed or truncated in between.
+  virtual absl::AnyInvocable<void()> PrepareStart(const KeptRange& kept,
+                                                  Offset limit) = 0;
+  virtual absl::Status ApplyPreparedStart() = 0;
 
   // Returns a task, for any thread, that removes the files of segments deleted
   // file_delete_delay_ms ago, or null. Call on the writer.

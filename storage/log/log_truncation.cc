@@ -54,6 +54,7 @@ absl::Status SegmentedLog::TruncateSuffix(Offset offset) {
   const Facts before = facts();
   if (offset >= before.log_end) return absl::OkStatus();
   if (offset < before.log_start) return OutOfRange(offset, before);
+  RETURN_IF_ERROR(WithdrawPreparedStart());
   const SegmentList segments = Segments();
   const Segment& segment = *segments[FindSegment(segments, offset)];
   ASSIGN_OR_RETURN(const int64_t position, segment.Locate(offset));
@@ -251,12 +252,48 @@ absl::StatusOr<Offset> SegmentedLog::ExpiredEnd(const KeptRange& kept,
 // After any error except a full disk, the new file may or may not exist, so the
 // log fails.
 absl::Status SegmentedLog::RecordStart(Offset offset) {
+  if (const auto prepared = std::exchange(prepared_start_, nullptr)) {
+    const std::optional<absl::Status> written = prepared->End();
+    if (written.has_value() && !written->ok() &&
+        CodeOf(*written) != ErrorCode::kDiskFull)
+      return Fail(*written);
+    if (written == absl::OkStatus()) {
+      if (prepared->offset() == offset) return *written;
+      // The file keeps that start unless the write below succeeds.
+      prepared_start_ = prepared;
+    }
+  }
   const absl::Status status = Free([&] {
     return WriteOffsetFile(options_.files, options_.directory,
                            kLogStartFileName, offset);
   });
+  if (status.ok()) prepared_start_ = nullptr;
   if (status.ok() || CodeOf(status) == ErrorCode::kDiskFull) return status;
   return Fail(status);
+}
+
+absl::AnyInvocable<void()> SegmentedLog::PrepareStart(const KeptRange& kept,
+                                                      Offset limit) {
+  const Facts now = facts();
+  const Offset start = std::min(limit, PlanRetention(Segments(), kept).end);
+  if (!shut_.ok() || start <= now.log_start) return nullptr;
+  if (prepared_start_ != nullptr) return [] {};
+  prepared_start_ = std::make_shared<PreparedStart>(start);
+  // The writer must first sync the records (L3).
+  if (start > now.synced_end) return [] {};
+  return
+      [prepared = prepared_start_, files = options_.files,
+       directory = options_.directory] { prepared->Write(files, directory); };
+}
+
+absl::Status SegmentedLog::ApplyPreparedStart() {
+  return prepared_start_ == nullptr ? absl::OkStatus()
+                                    : AdvanceStart(prepared_start_->offset());
+}
+
+absl::Status SegmentedLog::WithdrawPreparedStart() {
+  return prepared_start_ == nullptr ? absl::OkStatus()
+                                    : RecordStart(facts().log_start);
 }
 
 absl::Status SegmentedLog::Restart(Offset offset, Offset tombstone_floor) {

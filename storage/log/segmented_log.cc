@@ -637,6 +637,8 @@ std::optional<PartitionLog::LastProduced> SegmentedLog::FindProducer(
 }
 
 absl::Status SegmentedLog::Close() {
+  // Another log may get this folder. Either start is valid.
+  if (prepared_start_ != nullptr) prepared_start_->End();
   producer_budget_.SetProducers(0);
   // A failed log may be set aside, where no replay completes it. The caller
   // gets the first failure.

@@ -29,6 +29,7 @@
 #include "storage/log/journal_link.h"
 #include "storage/log/log_maintenance.h"
 #include "storage/log/partition_log.h"
+#include "storage/log/prepared_start.h"
 #include "storage/log/producer_budget.h"
 #include "storage/log/producer_snapshots.h"
 #include "storage/log/producer_window.h"
@@ -107,6 +108,9 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   void RewriteAbortedFiles(Offset from) override;
   absl::AnyInvocable<void()> TakeDeleted() override;
   void ExpireProducers(bool writable) override;
+  absl::AnyInvocable<void()> PrepareStart(const KeptRange& kept,
+                                          Offset limit) override;
+  absl::Status ApplyPreparedStart() override;
 
   // Whether a crash would bring back many producers that were forgotten.
   bool IsSnapshotOutdated() const;
@@ -142,6 +146,8 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   // Truncates the log at the batch at `extent.size` of a segment.
   absl::Status CutTo(const Segment::Extent& extent);
   absl::Status RecordStart(Offset offset);
+  // Before the log end falls, the file must have the present start again.
+  absl::Status WithdrawPreparedStart();
   // Runs an operation that frees disk space. If the disk is full, it releases
   // the spare space and tries again.
   absl::Status Free(absl::FunctionRef<absl::Status()> frees_space) const {
@@ -203,6 +209,7 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   std::vector<std::string_view> parts_;
   DeletedSegments deleted_;
   Offset clean_end_;
+  std::shared_ptr<PreparedStart> prepared_start_;
   // The tokens of jobs. The two kinds would write files with the same names.
   std::weak_ptr<void> compaction_;
   std::weak_ptr<void> damage_removal_;

@@ -190,6 +190,40 @@ TEST_F(RecoveryTest, ALogThatStartsAtItsDurablePointHasNoFindings) {
   EXPECT_TRUE(verified.findings.empty()) << verified.findings[0].what;
 }
 
+TEST_F(RecoveryTest, APreparedStartNeedsNoSyncOfTheWriter) {
+  Fill(25, /*close=*/true);
+  ASSERT_OK_AND_ASSIGN(auto log, Open(/*clean=*/true));
+  KeptRange nothing;
+  nothing.bytes_max = 0;
+  log->cleaning().PrepareStart(nothing, Offset(20))();
+  EXPECT_EQ(log->facts().log_start, Offset(0));
+  files_.plan()->Fail(
+      {.action = support::FileAction::kSync, .path_part = "log"});
+  ASSERT_OK(log->cleaning().ApplyPreparedStart());
+  EXPECT_EQ(log->facts().log_start, Offset(20));
+  files_.plan()->Clear();
+  ASSERT_OK_AND_ASSIGN(log, Open());
+  EXPECT_EQ(log->facts().log_start, Offset(20));
+}
+
+TEST_F(RecoveryTest, ATruncationWithdrawsAPreparedStart) {
+  Fill(25, /*close=*/true, 80);
+  KeptRange nothing;
+  nothing.bytes_max = 0;
+  for (const bool written : {true, false}) {
+    ASSERT_OK_AND_ASSIGN(auto log, Open(/*clean=*/true));
+    auto write = log->cleaning().PrepareStart(nothing, Offset(20));
+    if (written) write();
+    ASSERT_OK(log->TruncateSuffix(Offset(written ? 151 : 10)));
+    if (!written) write();
+    ASSERT_OK(log->cleaning().ApplyPreparedStart());
+    ASSERT_OK(log->Close());
+    ASSERT_OK_AND_ASSIGN(log, Open(/*clean=*/true));
+    EXPECT_EQ(log->facts().log_start, Offset(0));
+    ASSERT_OK(log->Close());
+  }
+}
+
 TEST_F(RecoveryTest, WithoutADurablePointTheWholeLogIsRead) {
   Fill(25, /*close=*/true);
   ASSERT_OK(files_.RemoveFile("log/durable-point"));
