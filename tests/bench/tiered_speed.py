@@ -62,6 +62,8 @@ class Bench(contextlib.ExitStack):
         self.replica_records = int(chosen.replica_gib * 2**20)
         self.peers = kafka.Cluster(chosen.peers)
         self.folder = pathlib.Path(os.environ['TEST_TMPDIR'])
+        self.stores = pathlib.Path(self.enter_context(
+            tempfile.TemporaryDirectory(dir=chosen.store_dir or self.folder)))
         self._names = (f'speed{number}' for number in itertools.count())
 
     @functools.cached_property
@@ -69,8 +71,8 @@ class Bench(contextlib.ExitStack):
         cluster = kafka.Kafka(self.peers.environment['PEERS_DIR'],
                               f'{self.folder}/kafka')
         self.callback(cluster.stop)
-        (self.folder / 'kafka-store').mkdir()
-        cluster.start(3, KAFKA_STORE=f'{self.folder}/kafka-store')
+        (self.stores / 'kafka-store').mkdir()
+        cluster.start(3, KAFKA_STORE=f'{self.stores}/kafka-store')
         # The JVMs compile their code.
         self.__dict__['_kafka'] = cluster
         self.read('kafka', 6)
@@ -82,7 +84,7 @@ class Bench(contextlib.ExitStack):
 
     @contextlib.contextmanager
     def _barnabas(self, settings=''):
-        with stores.Folder() as store, Nodes(store.section) as nodes:
+        with stores.Folder(self.stores) as store, Nodes(store.section) as nodes:
             yield store, nodes.begin(f'balance.mode=off {settings}')
 
     @contextlib.contextmanager
@@ -93,7 +95,7 @@ class Bench(contextlib.ExitStack):
             cluster = self._kafka
             cluster.add_topic(topic, partitions, None, settings)
             yield (cluster.bootstrap(), topic,
-                   lambda: list(self.folder.glob(f'kafka-store/*/{topic}-*/*')),
+                   lambda: list(self.stores.glob(f'kafka-store/*/{topic}-*/*')),
                    lambda: cluster.segments(topic))
             cluster.delete(topic)
             return
@@ -190,8 +192,10 @@ class Bench(contextlib.ExitStack):
 
     def latency(self, side):
         with self._barnabas('remote.point.interval.ms=2s') as (store, nodes):
-            nodes.cli('topic create paced -p 6 ' + TIERED * (side != 'plain'))
-            if side != 'plain':
+            nodes.cli('topic create paced -p 6 ' + {
+                'plain': '', 'rolling': '-c segment.ms=1s',
+                'evicting': f'{TIERED} -c {EVICTS[1]}'}.get(side, TIERED))
+            if side not in ('plain', 'rolling'):
                 nodes.await_point()
             if side == 'outage':
                 store.kill()
@@ -239,6 +243,8 @@ ROWS = {
     'quiet': (Bench.quiet, _BOTH, Aim('objects', 0.02, False)),
     'points': (Bench.latency, ('points', 'plain'), Aim('p99 ms', 1.2, False)),
     'outage': (Bench.latency, ('outage', 'plain'), Aim('p99 ms', 1.2, False)),
+    'evicting': (Bench.latency, ('evicting', 'rolling'),
+                 Aim('p99 ms', 1.2, False)),
     'replica': (Bench.replica, ('tiered', 'plain'), Aim('s', 0.05, False)),
     'restore': (Bench.restore, ('long', 'short'), Aim('s', 1.5, False)),
     's3-1': (Bench.s3, ('barnabas', 'curl'), Aim('MiB/s', 0.7), 1),
@@ -272,6 +278,8 @@ def main():
     parser.add_argument('--dir', metavar='DIR',
                         default=os.path.expanduser('~/.cache/barnabas'),
                         help='on a disk; default ~/.cache/barnabas')
+    parser.add_argument('--store-dir', metavar='DIR', help='for the stores of '
+                        'both systems, such as /dev/shm; default --dir')
     chosen = parser.parse_args()
     chosen.peers = os.environ.get('PEERS_DIR', f'{chosen.dir}/peers')
     os.environ['PATH'] = (f'{os.path.abspath(chosen.programs)}:'

@@ -13,9 +13,13 @@ from storage.object import s3_server
 
 class Folder(contextlib.ExitStack):
 
+    def __init__(self, parent=None):
+        super().__init__()
+        self._parent = parent or os.environ['TEST_TMPDIR']
+
     def __enter__(self):
         self.path = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(
-            dir=os.environ['TEST_TMPDIR'])), 'store')
+            dir=self._parent)), 'store')
         # The section `remote` of a node file.
         self.section = {'url': str(self.path), 'durable': True}
         return self
