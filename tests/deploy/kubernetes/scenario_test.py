@@ -25,7 +25,7 @@ PLANNED = ('update', 'external', 'kafka', 'schemas', 'eviction', 'scaling')
 UNDER_LOAD = (*PLANNED, 'update_with_failure', 'broker_disk',
               'controller_disk')
 STEPS = (*UNDER_LOAD, 'dev')
-ON_REQUEST = ('access', 'mirror')
+ON_REQUEST = ('access', 'mirror', 'restore')
 PAUSE_S_MAX = 1
 REACHED_S_MAX = 3
 

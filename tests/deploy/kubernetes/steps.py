@@ -15,6 +15,7 @@ from metrics_recording import Recording, tls_context
 from namespace import TIMEOUT_S, Namespace, run
 from pages import run_section
 from pod_history import NODES
+from storage.object import s3_server
 
 MANUAL = pathlib.Path(__file__).resolve().parents[3] / 'docs'
 # A node looks for it only on its own loopback.
@@ -408,6 +409,51 @@ class Installation:
         answer = run(*query, '-H', f'Authorization: Bearer {token}').stdout
         assert '["hello"]' in answer, answer
         print(answer, end='')
+
+    def restore(self):
+        """Needs to run on the node, where it starts the store."""
+        kubectl = self._namespace.kubectl
+        overlay = self._folder / 'overlays/access'
+        node_file = '/etc/barnabas/broker.yaml'
+
+        def cli(words, **options):
+            return kubectl('exec', '-i', 'barnabas-broker-0', '--', 'barnabas',
+                           *words.split(), '--node-file', node_file,
+                           **options).stdout
+
+        def apply(component):
+            with (overlay / 'kustomization.yaml').open('a') as file:
+                file.write(f'  - ../../components/{component}\n')
+            kubectl('apply', '-k', overlay)
+
+        self._follow('Install with TLS', until='kubectl apply')
+        self._follow('Access rules', until='kubectl apply')
+        self._edit('overlays/access/kustomization.yaml', r'\Z', 'components:\n')
+        [node] = self._namespace.get('nodes')['items']
+        with s3_server.Server(node['status']['addresses'][0]['address']) as s3:
+            kubectl('create', 'secret', 'generic', 'barnabas-store', *(
+                f'--from-literal={each}' for each in (
+                    'BARNABAS_CFG_REMOTE__URL=s3://history/a',
+                    f'BARNABAS_CFG_REMOTE__ENDPOINT={s3.endpoint}',
+                    'BARNABAS_CFG_REMOTE__CREDENTIALS=environment',
+                    f'AWS_ACCESS_KEY_ID={s3_server.KEY}',
+                    f'AWS_SECRET_ACCESS_KEY={s3_server.SECRET}')))
+            apply('remote')
+            kubectl('rollout', 'status', 'statefulset/barnabas-broker')
+            cli('topic create orders -p 1')
+            cli('produce orders', stdin='tea\n')
+            cli('config set cluster remote.storage.enable=true')
+            wait_for('a point', lambda: 'COMPLETE' in cli('remote points'),
+                     TIMEOUT_S)
+            kubectl('delete', 'statefulsets,pods,pvc', '--all', '--now')
+            apply('restore')
+            wait_for('a broker', lambda: cli('--help', check=False), TIMEOUT_S)
+            print(kubectl('exec', 'barnabas-broker-0', '--', 'barnabas',
+                          'cluster', 'restore', '--config', node_file,
+                          '--brokers', '3', '--yes').stdout)
+            kubectl('rollout', 'status', 'statefulset/barnabas-broker')
+            cli('cluster health --exit-when-healthy --timeout=2m')
+            assert cli('consume orders -o start -e') == 'tea\n'
 
     def access(self):
         self._edit('overlays/access/example-pod.yaml', 'image: .*',

@@ -10,4 +10,5 @@ patches:
         template:
           spec:
             initContainers:
-              - {name: begin, command: [barnabas], args: [--version]}
+              # Overlays may append further flags of `quorum begin`.
+              - {name: begin, args: [--help]}
