@@ -275,10 +275,12 @@ absl::Status SegmentedLog::RecordStart(Offset offset) {
 absl::AnyInvocable<void()> SegmentedLog::PrepareStart(const KeptRange& kept,
                                                       Offset limit) {
   const Facts now = facts();
-  const Offset start = std::min(limit, PlanRetention(Segments(), kept).end);
+  const SegmentList segments = Segments();
+  const Offset start = std::min(limit, PlanRetention(segments, kept).end);
   if (!shut_.ok() || start <= now.log_start) return nullptr;
   if (prepared_start_ != nullptr) return [] {};
-  prepared_start_ = std::make_shared<PreparedStart>(start);
+  prepared_start_ = std::make_shared<PreparedStart>(
+      start, segments[FindSegment(segments, start)]->base());
   // The writer must first sync the records (L3).
   if (start > now.synced_end) return [] {};
   return

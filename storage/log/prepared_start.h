@@ -8,6 +8,9 @@
 #include <string>
 
 #include "absl/synchronization/mutex.h"
+#include "proto/types/status_macros.h"
+#include "storage/log/checkpoint_file.h"
+#include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/offset_file.h"
 
@@ -15,15 +18,15 @@ namespace barnabas::log {
 
 class PreparedStart {
  public:
-  explicit PreparedStart(Offset offset) : offset_(offset) {}
+  // `base` is that of the first segment that stays.
+  PreparedStart(Offset offset, Offset base) : offset_(offset), base_(base) {}
 
   Offset offset() const { return offset_; }
 
   // It does nothing after End.
   void Write(env::FileSystem* files, const std::string& directory) {
     const absl::MutexLock lock(&mutex_);
-    if (!ended_)
-      result_ = WriteOffsetFile(files, directory, kLogStartFileName, offset_);
+    if (!ended_) result_ = WriteFiles(files, directory);
   }
 
   // Waits for a running Write. Returns its result, or nullopt if none has
@@ -35,7 +38,24 @@ class PreparedStart {
   }
 
  private:
+  // Only the snapshot at `base_` keeps the producers of the removed segments.
+  // It
+  // may be newer than the last sync, or missing after a full disk.
+  absl::Status WriteFiles(env::FileSystem* files,
+                          const std::string& directory) const {
+    const std::string snapshot =
+        JoinPath(directory, FileName(base_, kSnapshotSuffix));
+    if (files->Exists(snapshot)) {
+      ASSIGN_OR_RETURN(const auto file,
+                       files->Open(snapshot, env::OpenMode::kReadWrite));
+      RETURN_IF_ERROR(file->Sync());
+      RETURN_IF_ERROR(files->SyncDirectory(directory));
+    }
+    return WriteOffsetFile(files, directory, kLogStartFileName, offset_);
+  }
+
   const Offset offset_;
+  const Offset base_;
   // Only the locks of the file system are taken while it is held.
   absl::Mutex mutex_;
   bool ended_ ABSL_GUARDED_BY(mutex_) = false;

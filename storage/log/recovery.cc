@@ -139,8 +139,15 @@ Offset Recovery::FindTombstoneFloor() const {
 absl::Status Recovery::RestoreWindow() {
   const absl::StatusOr<std::optional<Offset>> floor =
       ReadOffsetFile(files_, options_.directory, kTombstoneFloorFileName);
+  // The stored durable point may lag behind the start, and only the snapshot
+  // there has the producers of the removed segments.
+  const Offset first =
+      plan_.segments.empty()
+          ? Offset(0)
+          : std::min(plan_.log_start, plan_.segments.front()->base());
   const ProducerSource source{
-      files_, options_.directory, plan_.listing.snapshots, plan_.trusted_end,
+      files_, options_.directory, plan_.listing.snapshots,
+      std::max(plan_.trusted_end, first),
       floor.ok() ? floor->value_or(Offset(0)) : plan_.trusted_end};
   absl::StatusOr<RestoredProducers> restored =
       RestoreProducers(source, plan_.segments, ProducerTimeMs(*options_.clock));

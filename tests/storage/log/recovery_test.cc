@@ -206,6 +206,24 @@ TEST_F(RecoveryTest, APreparedStartNeedsNoSyncOfTheWriter) {
   EXPECT_EQ(log->facts().log_start, Offset(20));
 }
 
+TEST_F(RecoveryTest, TheProducersBelowAPreparedStartSurviveACrash) {
+  ASSERT_OK_AND_ASSIGN(auto log, Open());
+  ASSERT_OK(AppendTo(
+      log.get(),
+      support::SimpleBatch(1, 1, {ProducerId(7), ProducerEpoch(0), 0})));
+  ASSERT_OK(Flush(log.get()));
+  ASSERT_OK(log->cleaning().RollActive(RollWhen::kAlways));
+  KeptRange nothing;
+  nothing.bytes_max = 0;
+  log->cleaning().PrepareStart(nothing, Offset(1))();
+  ASSERT_OK(log->cleaning().ApplyPreparedStart());
+  EXPECT_FALSE(files_.disk()
+                   .Find("log/" + FileName(Offset(1), kSnapshotSuffix))
+                   ->durable.empty());
+  ASSERT_OK_AND_ASSIGN(log, Open());
+  EXPECT_NE(log->FindEntry(ProducerId(7)), nullptr);
+}
+
 TEST_F(RecoveryTest, ATruncationWithdrawsAPreparedStart) {
   Fill(25, /*close=*/true, 80);
   KeptRange nothing;
