@@ -9,7 +9,8 @@
 namespace barnabas::broker {
 namespace {
 
-constexpr char kManifestFileName[] = "remote-manifest";
+constexpr const char* kManifestFileNames[] = {"remote-manifest",
+                                              "remote-manifest-2"};
 
 }  // namespace
 
@@ -40,18 +41,22 @@ ManifestCopy::Shared ManifestCopy::Refresh(const image::ClusterImage& image) {
   std::erase(peers, context_->self);
   std::stable_partition(peers.begin(), peers.end(),
                         [&](BrokerId id) { return id != state.leader; });
-  const auto next = context_->On(
-      [self = shared_from_this(), ref, peers](const std::string& bytes) {
-        self->OnBytes(ref, bytes, peers);
-      });
-  if (current_.manifest != nullptr) {
-    next(std::string());
-    return nullptr;
-  }
+  const auto next = context_->On([self = shared_from_this(), ref, peers](
+                                     size_t file, const std::string& bytes) {
+    if (!bytes.empty()) self->saved_.at(file) = ref;
+    self->OnBytes(ref, bytes, peers);
+  });
   // A file that cannot be read is replaced from the next source.
-  context_->RunOnWorker([files = context_->files,
-                         path = Directory() + "/" + kManifestFileName, next] {
-    next(log::ReadSmallFile(files, path).value_or(std::nullopt).value_or(""));
+  context_->RunOnWorker([files = context_->files, directory = Directory(),
+                         object = remote::ObjectRef::Decode(ref), next] {
+    for (size_t i = 0; i < std::size(kManifestFileNames); ++i) {
+      const std::string bytes =
+          log::ReadSmallFile(files, directory + "/" + kManifestFileNames[i])
+              .value_or(std::nullopt)
+              .value_or("");
+      if (object.has_value() && object->HasIndex(bytes)) return next(i, bytes);
+    }
+    next(size_t{0}, std::string());
   });
   return nullptr;
 }
@@ -98,11 +103,17 @@ void ManifestCopy::Publish(const absl::Status& error) {
 }
 
 void ManifestCopy::Save() {
-  if (saving_ || saved_ref_ == current_.ref || current_.manifest == nullptr ||
-      !partition_->Log().ok())
-    return;
+  const auto is_saved = [this](const Known& each) {
+    return each.manifest == nullptr || each.ref == saved_[0] ||
+           each.ref == saved_[1];
+  };
+  const Known& known = is_saved(current_) ? expected_ : current_;
+  const Known& other = is_saved(current_) ? current_ : expected_;
+  if (saving_ || is_saved(known) || !partition_->Log().ok()) return;
   saving_ = true;
-  saved_ref_ = current_.ref;
+  const size_t file =
+      other.manifest != nullptr && saved_[0] == other.ref ? 1 : 0;
+  saved_[file] = known.ref;
   const auto done =
       context_->On([self = shared_from_this()](const absl::Status& saved) {
         self->saving_ = false;
@@ -111,8 +122,8 @@ void ManifestCopy::Save() {
             << " has no local copy until it changes: " << saved.message();
       });
   context_->RunOnWorker([files = context_->files, directory = Directory(),
-                         manifest = current_.manifest, done] {
-    done(log::ReplaceFileIfDifferent(files, directory, kManifestFileName,
+                         manifest = known.manifest, file, done] {
+    done(log::ReplaceFileIfDifferent(files, directory, kManifestFileNames[file],
                                      remote::EncodeManifest(*manifest)));
   });
 }

@@ -1,13 +1,14 @@
 // ManifestCopy: keeps the committed manifest of one replica in its RemoteTier.
 //
 // It takes the manifest from the replica's own upload or check, from the file
-// `remote-manifest` beside the log, from another replica, or from the store.
-// Repairs and elections therefore work while the store is away (O7). Each copy
-// is compared with the hash in the metadata. It runs on the loop of the
-// context.
+// `remote-manifest` or `remote-manifest-2` beside the log, from another
+// replica, or from the store. Repairs and elections therefore work while the
+// store is away (O7). Each copy is compared with the hash in the metadata. It
+// runs on the loop of the context.
 #ifndef BARNABAS_BROKER_REMOTE_MANIFEST_COPY_H_
 #define BARNABAS_BROKER_REMOTE_MANIFEST_COPY_H_
 
+#include <array>
 #include <memory>
 #include <string>
 #include <vector>
@@ -26,9 +27,11 @@ class ManifestCopy : public std::enable_shared_from_this<ManifestCopy> {
   // Returns the manifest of `image`, or null while it is being loaded. Without
   // a committed one, it has only its key.
   Shared Refresh(const image::ClusterImage& image);
-  // This manifest may be committed next.
+  // This manifest may be committed next. It is saved at once, because all
+  // replicas may stop before they learn of the commit.
   void Expect(const remote::Uploads::Outcome& outcome) {
     expected_ = {outcome.proposal.manifest.Encode(), outcome.manifest};
+    Save();
   }
   // Returns null unless it has the manifest with this reference.
   Shared Find(const std::string& ref) const;
@@ -58,7 +61,8 @@ class ManifestCopy : public std::enable_shared_from_this<ManifestCopy> {
   Known expected_;
   // It is infinite while a manifest is being loaded.
   absl::Duration load_at_;
-  std::string saved_ref_;
+  // The references of the manifests in the two files.
+  std::array<std::string, 2> saved_;
   bool saving_ = false;
   remote::ObjectRef page_ref_;
   remote::ManifestEntries page_;
