@@ -230,7 +230,8 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
       comparison.result == replica::LogComparison::Result::kRestart;
   const bool is_new = follower.last_epoch == kNoLeaderEpoch &&
                       follower.log_end <= now->log_start &&
-                      partition->tier().evicts();
+                      partition->tier().evicts() &&
+                      partition->tier().manifest() != nullptr;
   if (now->remote.HasRecords() && begin <= now->remote.end &&
       (evicted || is_new)) {
     answer->mutable_restart()->set_remote_end(
@@ -285,10 +286,14 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
   env::TaskGroup::PostAlways(
       partition->loop(),
       [partition, epoch, follower_id = *follower_, self = shared_from_this(),
-       id = start.session(), begin, log_start = now->log_start] {
+       id = start.session(), begin, log_start = now->log_start,
+       log_end = now->log_end] {
         // The leadership may have changed since the comparison, or the new
-        // leader may still change its log as a follower.
-        if (!partition->Serve(epoch).ok() || !partition->leader()->leading()) {
+        // leader may still change its log as a follower. Its log may also have
+        // begun again at a trim, of which no batch would tell the follower.
+        const auto later = partition->Serve(epoch);
+        if (!later.ok() || !partition->leader()->leading() ||
+            later->local_start > log_end) {
           self->OnLeadershipEnded(id, NotLeading());
           return;
         }

@@ -114,8 +114,11 @@ class Nodes(contextlib.ExitStack):
         return self
 
     def restore(self, flags='', check=True):
-        return run(f'barnabas cluster restore --config {self.folder}/100.yaml '
-                   f'--brokers {len(self.brokers)} --yes {flags}', check)
+        done = run(f'barnabas cluster restore --config {self.folder}/100.yaml '
+                   f'--brokers {len(self.brokers)} --yes {flags}', check=False)
+        assert not check or done.returncode == 0, (
+            done.stderr + self.logs() + self.findings())
+        return done
 
     def run(self, line, **options):
         """In the line of bash, `barnabas` and `kcat` call this cluster."""

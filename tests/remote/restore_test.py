@@ -155,6 +155,19 @@ class RestoreTest(unittest.TestCase):
         new.restore()
         self.assertEqual(positions, self.check_books(new))
 
+    def test_empty_logs_get_all_their_replicas(self):
+        """Followers connect while the leaders move to the former end."""
+        old = self.old
+        old.cli('topic create cache -p 40')
+        old.run("seq -f '%g:a' 999 | barnabas produce cache -K :")
+        old.cli(f'topic create notes -p 1 {TIERED}')
+        old.await_point()
+        old.destroy()
+        old.start_all()
+        old.restore('--timeout 100s')
+        self.assertEqual({3}, {len(each['partition']['isr'])
+                               for each in old.partitions('cache')})
+
     def test_a_lost_manifest_costs_only_its_chunks(self):
         old = self.old
         topics = ['lost', 'empty', 'kept']

@@ -18,8 +18,9 @@ class Folder(contextlib.ExitStack):
         self._parent = parent or os.environ['TEST_TMPDIR']
 
     def __enter__(self):
+        # Brokers may still write while the folder is removed.
         self.path = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(
-            dir=self._parent)), 'store')
+            dir=self._parent, ignore_cleanup_errors=True)), 'store')
         # The section `remote` of a node file.
         self.section = {'url': str(self.path), 'durable': True}
         return self
