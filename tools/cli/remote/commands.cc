@@ -115,7 +115,8 @@ absl::Status RunRemoteVerify(Session& session) {
     session.PrintLine("missing: " + name);
   return StoreFailure(MakeError(
       ErrorCode::kCorruptRecord, "the store lacks objects of the newest point",
-      "restore them from a copy, and check that no lifecycle rule or other "
+      "run it again soon, because brokers now upload what they still have; "
+      "restore the rest from a copy, and check that no lifecycle rule or other "
       "program changes the store"));
 }
 
