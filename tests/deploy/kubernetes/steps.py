@@ -15,6 +15,7 @@ from metrics_recording import Recording, tls_context
 from namespace import TIMEOUT_S, Namespace, run
 from pages import run_section
 from pod_history import NODES
+
 from storage.object import s3_server
 
 MANUAL = pathlib.Path(__file__).resolve().parents[3] / 'docs'

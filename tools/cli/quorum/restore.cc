@@ -8,6 +8,7 @@
 #include "broker/archive/archive.h"
 #include "broker/archive/configured_store.h"
 #include "broker/archive/restore_plan.h"
+#include "client/channels.h"
 #include "metadata/image/features.h"
 #include "metadata/image/snapshot_bytes.h"
 #include "proto/types/error.h"
