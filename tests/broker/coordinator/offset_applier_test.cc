@@ -175,6 +175,9 @@ TEST_F(OffsetApplierTest, AGapOfCompactionDoesNotHideADivergence) {
   Start(1);
   Write("a", "1");
   applier_.reset();
+  // Compaction removes it. In logs of earlier versions, such a gap can also be
+  // the start of the next epoch.
+  Write("last", "0");
   ASSERT_OK(store_->Apply(
       kIndex, {{"lost", "1"}},
       {cluster_.key().topic, Offset(2), LeaderEpoch(0), Offset(0)}));
@@ -184,6 +187,9 @@ TEST_F(OffsetApplierTest, AGapOfCompactionDoesNotHideADivergence) {
   RemoveTombstones();
   cluster_.Isolate(1, false);
   Settle();
+  cluster_.Elect(1, {1, 2, 3});
+  Settle();
+  RemoveTombstones();
   ASSERT_EQ(cluster_.PartitionOn(1)
                 ->Log()
                 .value()
