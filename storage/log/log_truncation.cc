@@ -279,13 +279,15 @@ absl::AnyInvocable<void()> SegmentedLog::PrepareStart(const KeptRange& kept,
   const Offset start = std::min(limit, PlanRetention(segments, kept).end);
   if (!shut_.ok() || start <= now.log_start) return nullptr;
   if (prepared_start_ != nullptr) return [] {};
+  const size_t first = FindSegment(segments, start);
   prepared_start_ = std::make_shared<PreparedStart>(
-      start, segments[FindSegment(segments, start)]->base());
-  // The writer must first sync the records (L3).
-  if (start > now.synced_end) return [] {};
-  return
-      [prepared = prepared_start_, files = options_.files,
-       directory = options_.directory] { prepared->Write(files, directory); };
+      start, snapshots_.PrepareRemoval(segments, first, now.tombstone_floor,
+                                       ProducerTimeMs(*options_.clock),
+                                       options_.spare));
+  return [prepared = prepared_start_, files = options_.files,
+          directory = options_.directory, synced = start <= now.synced_end] {
+    prepared->Write(files, directory, synced);
+  };
 }
 
 absl::Status SegmentedLog::ApplyPreparedStart() {

@@ -6,11 +6,10 @@
 
 #include <optional>
 #include <string>
+#include <utility>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/synchronization/mutex.h"
-#include "proto/types/status_macros.h"
-#include "storage/log/checkpoint_file.h"
-#include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/offset_file.h"
 
@@ -18,19 +17,27 @@ namespace barnabas::log {
 
 class PreparedStart {
  public:
-  // `base` is that of the first segment that stays.
-  PreparedStart(Offset offset, Offset base) : offset_(offset), base_(base) {}
+  // `before` writes what must be durable before the start moves.
+  PreparedStart(Offset offset, absl::AnyInvocable<absl::Status()> before)
+      : offset_(offset), before_(std::move(before)) {}
 
   Offset offset() const { return offset_; }
 
-  // It does nothing after End.
-  void Write(env::FileSystem* files, const std::string& directory) {
+  // It does nothing after End. Unless the records are `synced`, it leaves the
+  // file to the writer, which syncs them first (L3).
+  void Write(env::FileSystem* files, const std::string& directory,
+             bool synced) {
     const absl::MutexLock lock(&mutex_);
-    if (!ended_) result_ = WriteFiles(files, directory);
+    if (ended_) return;
+    if (const absl::Status status = before_(); !status.ok()) {
+      result_ = status;
+    } else if (synced) {
+      result_ = WriteOffsetFile(files, directory, kLogStartFileName, offset_);
+    }
   }
 
-  // Waits for a running Write. Returns its result, or nullopt if none has
-  // begun.
+  // Waits for a running Write. Returns its result, or nullopt if the file is
+  // left to the writer.
   std::optional<absl::Status> End() {
     const absl::MutexLock lock(&mutex_);
     ended_ = true;
@@ -38,24 +45,8 @@ class PreparedStart {
   }
 
  private:
-  // Only the snapshot at `base_` keeps the producers of the removed segments.
-  // It
-  // may be newer than the last sync, or missing after a full disk.
-  absl::Status WriteFiles(env::FileSystem* files,
-                          const std::string& directory) const {
-    const std::string snapshot =
-        JoinPath(directory, FileName(base_, kSnapshotSuffix));
-    if (files->Exists(snapshot)) {
-      ASSIGN_OR_RETURN(const auto file,
-                       files->Open(snapshot, env::OpenMode::kReadWrite));
-      RETURN_IF_ERROR(file->Sync());
-      RETURN_IF_ERROR(files->SyncDirectory(directory));
-    }
-    return WriteOffsetFile(files, directory, kLogStartFileName, offset_);
-  }
-
   const Offset offset_;
-  const Offset base_;
+  absl::AnyInvocable<absl::Status()> before_;
   // Only the locks of the file system are taken while it is held.
   absl::Mutex mutex_;
   bool ended_ ABSL_GUARDED_BY(mutex_) = false;

@@ -63,6 +63,12 @@ std::optional<ProducerSnapshot> ReadUsableSnapshot(const ProducerSource& source,
   return snapshot;
 }
 
+std::string SnapshotBytes(const std::string& directory, Offset offset,
+                          const ProducerWindow& window) {
+  return EncodeProducers(window.Entries(), offset, window.first_abort(),
+                         OwnerOf(directory));
+}
+
 // Whether the log shows, without a long scan, that it has transactions below
 // `offset`: by an index of aborted ones, or by its last batches.
 bool HasTransactionsBelow(const ProducerSource& source,
@@ -257,11 +263,39 @@ absl::StatusOr<std::shared_ptr<env::File>> WriteSnapshot(
       std::shared_ptr<env::File> file,
       files->Open(JoinPath(directory, FileName(offset, kSnapshotSuffix)),
                   env::OpenMode::kTruncate));
-  const std::string bytes = EncodeProducers(
-      window.Entries(), offset, window.first_abort(), OwnerOf(directory));
+  const std::string bytes = SnapshotBytes(directory, offset, window);
   const std::string_view parts[] = {bytes};
   RETURN_IF_ERROR(file->WriteAt(0, parts));
   return file;
+}
+
+absl::StatusOr<std::shared_ptr<env::File>> ReplaceSnapshot(
+    env::FileSystem* files, const std::string& directory, Offset offset,
+    const ProducerWindow& window) {
+  const std::string name = FileName(offset, kSnapshotSuffix);
+  const std::string path = JoinPath(directory, name);
+  const std::string bytes = SnapshotBytes(directory, offset, window);
+  if (ReadSmallFile(files, path).value_or(std::nullopt) != bytes)
+    RETURN_IF_ERROR(ReplaceFile(files, directory, name, bytes));
+  return files->Open(path, env::OpenMode::kReadWrite);
+}
+
+absl::Status SyncSnapshot(const ProducerSource& source,
+                          const SegmentList& segments, int64_t now_ms) {
+  const std::string path =
+      JoinPath(source.directory, FileName(source.trusted, kSnapshotSuffix));
+  if (!ReadUsableSnapshot(source, source.trusted).has_value()) {
+    VLOG(1) << path << " is computed from the log";
+    ASSIGN_OR_RETURN(const RestoredProducers restored,
+                     RestoreProducers(source, segments, now_ms));
+    RETURN_IF_ERROR(WriteSnapshot(source.files, source.directory,
+                                  source.trusted, restored.window)
+                        .status());
+  }
+  ASSIGN_OR_RETURN(const auto file,
+                   source.files->Open(path, env::OpenMode::kReadWrite));
+  RETURN_IF_ERROR(file->Sync());
+  return source.files->SyncDirectory(source.directory);
 }
 
 absl::Status WriteFirstProducers(env::FileSystem* files,

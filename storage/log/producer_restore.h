@@ -58,6 +58,16 @@ absl::StatusOr<std::shared_ptr<env::File>> WriteSnapshot(
     env::FileSystem* files, const std::string& directory, Offset offset,
     const ProducerWindow& window);
 
+// The same, but an earlier snapshot at `offset` survives an error or a crash.
+absl::StatusOr<std::shared_ptr<env::File>> ReplaceSnapshot(
+    env::FileSystem* files, const std::string& directory, Offset offset,
+    const ProducerWindow& window);
+
+// Makes a snapshot at `source.trusted` durable, where `segments` end. It
+// computes one that is missing or damaged.
+absl::Status SyncSnapshot(const ProducerSource& source,
+                          const SegmentList& segments, int64_t now_ms);
+
 // The producers of the records below the first offset of a log that began with
 // PartitionLog::RestartWith. Unlike a snapshot, their file can be written
 // before the log has that offset. The result of reading is empty for another

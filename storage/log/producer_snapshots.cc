@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "glog/logging.h"
+#include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
@@ -39,14 +40,18 @@ bool ProducerSnapshots::IsDue() const {
 
 std::shared_ptr<env::File> ProducerSnapshots::Take(
     const ProducerWindow& window, Offset end, const SegmentList& segments) {
+  // The batches that an existing one was computed from may be gone.
+  const bool replaces = end > Offset(0) && !offsets_.empty() &&
+                        offsets_.back() == end && IsSegmentBase(segments, end);
   absl::StatusOr<std::shared_ptr<env::File>> file =
-      WriteSnapshot(files_, directory_, end, window);
+      replaces ? ReplaceSnapshot(files_, directory_, end, window)
+               : WriteSnapshot(files_, directory_, end, window);
   appended_bytes_ = 0;
   if (!file.ok()) {
     LOG(WARNING) << "Cannot write the producer snapshot at offset " << end
                  << " of " << directory_ << ": " << file.status().message();
     // `storage verify` would report an incomplete snapshot as damage.
-    Remove(end).IgnoreError();
+    if (!replaces) Remove(end).IgnoreError();
     return nullptr;
   }
   if (offsets_.empty() || offsets_.back() < end) offsets_.push_back(end);
@@ -66,6 +71,30 @@ absl::StatusOr<RestoredProducers> ProducerSnapshots::Restore(
   return RestoreProducers(
       {files_, directory_, offsets_, segments.back()->next(), tombstone_floor},
       segments, now_ms);
+}
+
+absl::AnyInvocable<absl::Status()> ProducerSnapshots::PrepareRemoval(
+    SegmentList segments, size_t first, Offset tombstone_floor, int64_t now_ms,
+    SpareSpace* spare) {
+  if (first == 0) return [] { return absl::OkStatus(); };
+  const Offset base = segments[first]->base();
+  segments.resize(first);
+  const auto place = std::lower_bound(offsets_.begin(), offsets_.end(), base);
+  if (place == offsets_.end() || *place != base) offsets_.insert(place, base);
+  return [source = ProducerSource{files_, directory_, offsets_, base,
+                                  tombstone_floor},
+          segments = std::move(segments), now_ms, spare] {
+    const auto sync = [&] { return SyncSnapshot(source, segments, now_ms); };
+    absl::Status status = spare == nullptr ? sync() : spare->Run(sync);
+    if (CodeOf(status) != ErrorCode::kDiskFull &&
+        CodeOf(status) != ErrorCode::kCorruptRecord)
+      return status;
+    // The removal is what ends these two conditions.
+    LOG(WARNING) << "Until its next snapshot, a crash of " << source.directory
+                 << " forgets the producers below offset " << source.trusted
+                 << ": " << status.message();
+    return absl::OkStatus();
+  };
 }
 
 absl::Status ProducerSnapshots::RemoveBelow(Offset offset) {

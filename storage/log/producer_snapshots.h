@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "proto/types/offsets.h"
@@ -19,6 +20,7 @@
 #include "storage/log/producer_restore.h"
 #include "storage/log/producer_window.h"
 #include "storage/log/segment_list.h"
+#include "storage/log/spare_space.h"
 
 namespace barnabas::log {
 
@@ -41,6 +43,16 @@ class ProducerSnapshots {
   absl::StatusOr<RestoredProducers> Restore(const SegmentList& segments,
                                             Offset tombstone_floor,
                                             int64_t now_ms) const;
+
+  // Only the snapshot at the base of `segments[first]` keeps the producers of
+  // the earlier segments after their removal. Returns a task, for any thread,
+  // that makes it durable. A crash or a full disk may have left none, and the
+  // task then computes it. `spare` may be null.
+  absl::AnyInvocable<absl::Status()> PrepareRemoval(SegmentList segments,
+                                                    size_t first,
+                                                    Offset tombstone_floor,
+                                                    int64_t now_ms,
+                                                    SpareSpace* spare);
 
   // Remove the snapshots below or above `offset`.
   absl::Status RemoveBelow(Offset offset);

@@ -206,22 +206,65 @@ TEST_F(RecoveryTest, APreparedStartNeedsNoSyncOfTheWriter) {
   EXPECT_EQ(log->facts().log_start, Offset(20));
 }
 
-TEST_F(RecoveryTest, TheProducersBelowAPreparedStartSurviveACrash) {
-  ASSERT_OK_AND_ASSIGN(auto log, Open());
-  ASSERT_OK(AppendTo(
-      log.get(),
-      support::SimpleBatch(1, 1, {ProducerId(7), ProducerEpoch(0), 0})));
-  ASSERT_OK(Flush(log.get()));
-  ASSERT_OK(log->cleaning().RollActive(RollWhen::kAlways));
-  KeptRange nothing;
-  nothing.bytes_max = 0;
-  log->cleaning().PrepareStart(nothing, Offset(1))();
-  ASSERT_OK(log->cleaning().ApplyPreparedStart());
-  EXPECT_FALSE(files_.disk()
-                   .Find("log/" + FileName(Offset(1), kSnapshotSuffix))
-                   ->durable.empty());
-  ASSERT_OK_AND_ASSIGN(log, Open());
-  EXPECT_NE(log->FindEntry(ProducerId(7)), nullptr);
+// The only batch of a producer is in a closed segment.
+class EvictedProducerTest : public RecoveryTest {
+ protected:
+  void SetUp() override {
+    RecoveryTest::SetUp();
+    ASSERT_OK_AND_ASSIGN(evicting_, Open());
+    ASSERT_OK(AppendTo(
+        evicting_.get(),
+        support::SimpleBatch(1, 1, {ProducerId(7), ProducerEpoch(0), 0})));
+    ASSERT_OK(Flush(evicting_.get()));
+    ASSERT_OK(evicting_->cleaning().RollActive(RollWhen::kAlways));
+  }
+
+  void Evict() {
+    KeptRange nothing;
+    nothing.bytes_max = 0;
+    evicting_->cleaning().PrepareStart(nothing, Offset(1))();
+    ASSERT_OK(evicting_->cleaning().ApplyPreparedStart());
+    ASSERT_EQ(evicting_->facts().log_start, Offset(1));
+  }
+
+  void ExpectKnownAfterACrash() {
+    ASSERT_OK_AND_ASSIGN(evicting_, Open());
+    EXPECT_NE(evicting_->FindEntry(ProducerId(7)), nullptr);
+  }
+
+  const std::string snapshot_ = "log/" + FileName(Offset(1), kSnapshotSuffix);
+  std::shared_ptr<PartitionLog> evicting_;
+};
+
+TEST_F(EvictedProducerTest, ItsSnapshotIsSynced) {
+  Evict();
+  EXPECT_FALSE(files_.disk().Find(snapshot_)->durable.empty());
+  ExpectKnownAfterACrash();
+}
+
+TEST_F(EvictedProducerTest, ASnapshotThatACrashHasLostIsComputed) {
+  ASSERT_OK(files_.RemoveFile(snapshot_));
+  ExpectKnownAfterACrash();
+  Evict();
+  ASSERT_OK(AppendTo(evicting_.get(), support::SimpleBatch(1)));
+  ASSERT_OK(evicting_->TruncateSuffix(Offset(1)));
+  EXPECT_NE(evicting_->FindEntry(ProducerId(7)), nullptr);
+  ExpectKnownAfterACrash();
+}
+
+TEST_F(EvictedProducerTest, ADamagedSnapshotIsComputed) {
+  files_.FlipBits(snapshot_, 20, 1);
+  Evict();
+  ExpectKnownAfterACrash();
+}
+
+TEST_F(EvictedProducerTest, AFailedWriteLeavesTheOnlySnapshot) {
+  Evict();
+  files_.plan()->Fail({.action = support::FileAction::kWrite,
+                       .path_part = std::string(kSnapshotSuffix)});
+  ASSERT_OK(evicting_->Close());
+  files_.plan()->Clear();
+  ExpectKnownAfterACrash();
 }
 
 TEST_F(RecoveryTest, ATruncationWithdrawsAPreparedStart) {
