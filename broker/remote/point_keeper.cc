@@ -3,6 +3,7 @@
 #include <glog/logging.h>
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "absl/strings/str_cat.h"
 #include "metadata/config/effective.h"
@@ -253,8 +254,10 @@ void PointKeeper::PlanPieces(const image::PartitionState& state,
   const bool grown =
       cut->end() > std::max({cut->start(), cut->remote().end(), chain.end()});
   // The store must also lose the records that compaction has removed.
-  const bool overdue = attempt_->time_ms - chain.since_ms() > lag_max_ms &&
-                       (grown || chain.bytes() > log_bytes);
+  // The clock may have been ahead when the chain began.
+  const bool overdue =
+      std::abs(attempt_->time_ms - chain.since_ms()) > lag_max_ms &&
+      (grown || chain.bytes() > log_bytes);
   const bool replaces = overdue || archive::IsWasteful(chain, log_bytes);
   // Only a new leader can tell whether it has the records of the pieces.
   if (!grown && !replaces &&

@@ -1,5 +1,6 @@
 #include "storage/log/deleted_segments.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -36,14 +37,18 @@ void DeletedSegments::AddRenamed(
     absl::Span<const std::shared_ptr<Segment>> segments, int64_t now_ms,
     int64_t delay_ms) {
   for (const std::shared_ptr<Segment>& segment : segments) {
-    waiting_.push_back(Waiting{segment, now_ms + delay_ms});
+    waiting_.push_back(Waiting{segment, now_ms, delay_ms});
   }
 }
 
 absl::AnyInvocable<void()> DeletedSegments::Take(int64_t now_ms) {
+  // The clock may have been ahead.
+  for (Waiting& each : waiting_)
+    each.since_ms = std::min(each.since_ms, now_ms);
   std::vector<std::shared_ptr<Segment>> due;
   while (!waiting_.empty() &&
-         (waiting_.front().due_ms <= now_ms || waiting_.size() > kWaitingMax)) {
+         (now_ms - waiting_.front().since_ms >= waiting_.front().delay_ms ||
+          waiting_.size() > kWaitingMax)) {
     due.push_back(std::move(waiting_.front().segment));
     waiting_.pop_front();
   }

@@ -42,7 +42,8 @@ class DeletedSegments {
  private:
   struct Waiting {
     std::shared_ptr<Segment> segment;
-    int64_t due_ms = 0;
+    int64_t since_ms = 0;
+    int64_t delay_ms = 0;
   };
 
   // Constant after construction.

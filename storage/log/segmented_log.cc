@@ -489,6 +489,9 @@ absl::Status SegmentedLog::SyncNow() {
 absl::StatusOr<Offset> SegmentedLog::RollActive(RollWhen when) {
   RETURN_IF_ERROR(shut_);
   const int64_t now_ms = options_.clock->WallMs();
+  // The clock may have been ahead when the segment began.
+  int64_t& created_ms = active_->age().created_ms;
+  created_ms = std::min(created_ms, now_ms);
   if (active_->size() == 0) return active_->base();
   if (when == RollWhen::kAlways) {
     RETURN_IF_ERROR(Roll(now_ms));

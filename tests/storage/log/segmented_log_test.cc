@@ -510,6 +510,22 @@ TEST_F(SegmentedLogTest, TruncatingBelowTheStartIsOutOfRange) {
   EXPECT_EQ(log_->facts().log_end, Offset(7));
 }
 
+TEST_F(SegmentedLogTest, AClockThatWasAheadDelaysNoRollAndNoRemoval) {
+  options_.config.segment_ms = options_.config.file_delete_delay_ms = 1000;
+  Reopen();
+  LogMaintenance& cleaning = log_->cleaning();
+  AppendMany(1);
+  clock_.JumpWall(absl::Hours(192));
+  ASSERT_OK(log_->AdvanceStart(Offset(2)));
+  clock_.JumpWall(absl::Hours(-192));
+  AppendMany(1);
+  EXPECT_EQ(cleaning.RollActive(RollWhen::kIfAged).value(), Offset(2));
+  EXPECT_TRUE(cleaning.TakeDeleted() == nullptr);
+  clock_.Advance(absl::Milliseconds(1001));
+  EXPECT_EQ(cleaning.RollActive(RollWhen::kIfAged).value(), Offset(4));
+  EXPECT_TRUE(cleaning.TakeDeleted() != nullptr);
+}
+
 TEST_F(SegmentedLogTest, AnOpenSegmentIsClosedByAgeOrOnRequest) {
   options_.config.segment_ms = 1000;
   Reopen();
