@@ -98,11 +98,8 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
   void Continue() {
     const auto self = shared_from_this();
     if (done_ == parts_.size()) return Reply();
-    if (context_->UploadDelay() > absl::ZeroDuration() && release_({})) {
-      context_->loop->After(std::min(context_->UploadDelay(), absl::Seconds(1)),
-                            [self] { self->Continue(); });
+    if (release_({}) && context_->PostponeUpload([self] { self->Continue(); }))
       return;
-    }
     context_->RunOnWorker(
         [self, done = context_->On(std::bind_front(
                    &BundleWriter::Upload, self))] { done(self->Fill()); });

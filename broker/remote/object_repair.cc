@@ -76,11 +76,7 @@ class ObjectRepair : public std::enable_shared_from_this<ObjectRepair> {
   void Continue() {
     const auto self = shared_from_this();
     if (lost_.empty() || !context_->MayWrite()) return done_(status_);
-    if (context_->UploadDelay() > absl::ZeroDuration()) {
-      context_->loop->After(std::min(context_->UploadDelay(), absl::Seconds(1)),
-                            [self] { self->Continue(); });
-      return;
-    }
+    if (context_->PostponeUpload([self] { self->Continue(); })) return;
     context_->RunOnWorker([self, done = context_->On(std::bind_front(
                                      &ObjectRepair::Upload, self))] {
       done(self->Build(self->lost_.front()));

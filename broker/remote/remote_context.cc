@@ -120,9 +120,20 @@ void RemoteContext::Await(std::function<bool()> condition,
 void RemoteContext::ChargeUpload(int64_t bytes) {
   const int64_t rate = config::BrokerConfigOf(image(), self)
                            .remote_upload_max_bytes_per_second();
-  uploads_paid_ = rate <= 0 ? absl::ZeroDuration()
-                            : std::max(uploads_paid_, Now()) +
-                                  absl::Milliseconds(bytes * 1000 / rate);
+  // A changed rate also applies to the bytes that still delay the uploads.
+  const absl::Duration owed = std::max(UploadDelay(), absl::ZeroDuration()) *
+                                  std::exchange(upload_rate_, rate) +
+                              absl::Seconds(bytes);
+  uploads_paid_ = rate <= 0
+                      ? absl::ZeroDuration()
+                      : Now() + absl::Trunc(owed / rate, absl::Microseconds(1));
+}
+
+bool RemoteContext::PostponeUpload(env::Task again) const {
+  const absl::Duration delay = UploadDelay();
+  if (delay <= absl::ZeroDuration()) return false;
+  loop->After(std::min(delay, absl::Seconds(1)), std::move(again));
+  return true;
 }
 
 void RemoteContext::Note(const std::string& what, const absl::Status& status,

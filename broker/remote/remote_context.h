@@ -114,6 +114,9 @@ class RemoteContext : public RemoteDeps {
   // For remote.upload.max.bytes.per.second.
   void ChargeUpload(int64_t bytes);
   absl::Duration UploadDelay() const { return uploads_paid_ - Now(); }
+  // Returns false if an upload may begin now. Otherwise it calls `again` within
+  // a second.
+  bool PostponeUpload(env::Task again) const;
 
   // Sets or, with OK, removes a problem. `what` identifies it and begins its
   // message.
@@ -132,7 +135,9 @@ class RemoteContext : public RemoteDeps {
   archive::Archive archive_{store, loop};
   remote::Uploads uploads_{{store, workers, &loop->clock(), sizes}};
   absl::Status access_ = NotYet("the broker has not reached the store yet");
+  // When the uploads so far have kept to this rate.
   absl::Duration uploads_paid_;
+  int64_t upload_rate_ = 0;
 
   absl::Mutex mutex_;
   std::map<std::string, Problem> problems_ ABSL_GUARDED_BY(mutex_);

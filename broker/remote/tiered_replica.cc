@@ -435,10 +435,13 @@ void TieredReplica::Repair(const archive::Done& done) {
   if (!view.ok()) return done(view.status());
   if (slots_->uploads >= kChunksAtOnce)
     return done(NotYet("it uploads too many other chunks"));
+  if (std::exchange(slots_->repairs, true))
+    return done(NotYet("an earlier repair still runs"));
   ++slots_->uploads;
   RepairObjects(context_, *view,
                 [slots = slots_, done](const absl::Status& status) {
                   --slots->uploads;
+                  slots->repairs = false;
                   done(status);
                 });
 }

@@ -30,6 +30,9 @@ class TieredReplica : public std::enable_shared_from_this<TieredReplica> {
   struct Slots {
     int uploads = 0;
     int checks = 0;
+    // A repair may outlast its call. Only one runs, so that new chunks keep
+    // their slots.
+    bool repairs = false;
     // Called when an upload has succeeded, so that the next one can begin.
     std::function<void()> on_free;
   };

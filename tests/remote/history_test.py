@@ -302,6 +302,30 @@ class FaultsTest(SharedCluster):
             each.split('/')[0] for each in self.store.names()
             if '/' in each) == ['claims', 'floors', 'points'])
 
+    def test_a_limited_repair_runs_once_and_follows_a_higher_limit(self):
+        store = self.enterContext(stores.chosen())
+        nodes = self.enterContext(Nodes(store.section, brokers=1)).begin()
+        nodes.cli(f'topic create slow -p 1 {TIERED} -c segment.ms=1s')
+        nodes.run('seq 1000 | barnabas produce slow')
+        nodes.wait_for('a chunk', lambda: '1000' == nodes.partitions(
+            'slow')[0].get('remoteEnd'))
+        nodes.await_point()
+        limit = 'config set cluster remote.upload.max.bytes.per.second'
+        nodes.cli(f'{limit}=1')
+        topic_id = nodes.ask('topic describe slow')['id']
+        for name in store.names():
+            if topic_id in name:
+                store.delete(name)
+
+        def is_whole():
+            return nodes.run('barnabas remote verify',
+                             check=False).returncode == 0
+
+        nodes.wait_for('a second request', lambda: not is_whole() and
+                       'an earlier repair still runs' in nodes.logs())
+        nodes.cli(f'{limit}=1MiB')
+        nodes.wait_for('the repair', is_whole)
+
     def test_a_lost_store_is_replaced_only_on_request(self):
         url = self.store.section['url']
         nodes = self.enterContext(Nodes(
