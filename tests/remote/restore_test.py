@@ -5,6 +5,7 @@
 
 import concurrent.futures
 import datetime
+import json
 import os
 import socket
 import sys
@@ -245,13 +246,15 @@ class RestoreTest(unittest.TestCase):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             # The command calls the controller after it has chosen a point.
             with socket.create_server((host, int(port))) as server:
-                restore = pool.submit(new.restore)
+                restore = pool.submit(new.restore, '-o json')
                 server.settimeout(PATIENCE_S)
                 server.accept()[0].close()
+            self.old.cli(f'topic create later -p 1 {TIERED}')
             self.old.cli('produce notes', feed='late\n')
             self.old.await_point()
             new.start_all()
-            restore.result()
+            shown = json.loads(restore.result().stdout)['topics']
+        self.assertIn('later', [each['name'] for each in shown])
         self.assertEqual(['late'], new.lines('notes'))
 
     def test_a_drill_returns_a_deleted_topic(self):

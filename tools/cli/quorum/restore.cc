@@ -165,6 +165,7 @@ absl::Status StoreRestore::Choose(archive::Catalog catalog, int64_t at_ms) {
                    Await<absl::StatusOr<archive::Archive::Verified>>(
                        &archive::Archive::Verify, inputs_.source));
   inputs_.missing = verified.missing;
+  damaged_topics_.clear();
   if (verified.missing.empty()) return absl::OkStatus();
   const std::string lack = absl::StrCat(
       "the store lacks ", verified.missing.size(), " of the ", verified.objects,
@@ -384,7 +385,12 @@ absl::Status StoreRestore::Run(int64_t at_ms) {
   }
   RETURN_IF_ERROR(AwaitNodes());
   if (const NodeMetadata* used = FindUsedNode()) return Resume(*used, at_ms);
-  RETURN_IF_ERROR(Print());
+  // The claim may find a newer point, so only a question needs the table now.
+  std::string shown;
+  if (!session_.flags().writes.yes) {
+    RETURN_IF_ERROR(Print());
+    shown = inputs_.source;
+  }
   const size_t brokers = inputs_.brokers.size();
   RETURN_IF_ERROR(session_.Confirm(absl::StrCat(
       "Restore the point of ", TimeText(name_.time_ms), " onto ", brokers,
@@ -397,6 +403,13 @@ absl::Status StoreRestore::Run(int64_t at_ms) {
       Uuid::FromRandom(env::RandomSeed(), env::RandomSeed());
   inputs_.read_only = flags_.read_only;
   if (!flags_.read_only) RETURN_IF_ERROR(Claim(at_ms));
+  if (shown != inputs_.source) {
+    if (!shown.empty())
+      session_.PrintLine("the former cluster has added the point of " +
+                         TimeText(name_.time_ms) +
+                         ", which is restored instead");
+    RETURN_IF_ERROR(Print());
+  }
   ASSIGN_OR_RETURN(const image::ClusterImage restored,
                    archive::PlanRestoredImage(*point_, inputs_));
   RETURN_IF_ERROR(InstallImage(*channels_, access_.options.request_timeout,
