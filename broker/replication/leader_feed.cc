@@ -10,7 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/partition/batch_verification.h"
-#include "broker/partition/core/log_comparison.h"
+#include "broker/replication/follower_comparison.h"
 #include "client/rpc/frame_codec.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -18,7 +18,6 @@
 #include "proto/types/status_macros.h"
 #include "proto/types/uuid.h"
 #include "storage/env/task_group.h"
-#include "storage/record/batch_header.h"
 
 namespace barnabas::broker {
 namespace {
@@ -38,44 +37,6 @@ grpc::Slice Allocate(BufferPool* buffers, size_t size) {
   if (size < kPooledBytesMin) return grpc::Slice(size);
   BufferPool::Buffer* const buffer = buffers->Take(size).release();
   return {buffer->bytes(), size, &ReleaseBuffer, buffer};
-}
-
-// Returns the base of the batch that contains `offset`, or `offset` in an empty
-// log or a damaged batch.
-absl::StatusOr<Offset> BatchAt(const Partition& partition, LeaderEpoch epoch,
-                               Offset offset) {
-  std::string bytes;
-  const absl::StatusOr<log::ReadOutcome> read = partition.ReadToEnd(
-      epoch, offset, /*bytes_max=*/1, nullptr, [&bytes](size_t size) {
-        bytes.resize(size);
-        return bytes.data();
-      });
-  // The read has reported it. A follower that has this batch can go on.
-  if (CodeOf(read.status()) == ErrorCode::kCorruptRecord) return offset;
-  RETURN_IF_ERROR(read.status());
-  const std::optional<record::BatchHeader> header =
-      record::BatchHeader::Parse(read->bytes);
-  return header.has_value() ? header->base_offset : offset;
-}
-
-// Takes the batches that a follower with an agreeing log has sent for the
-// repair of this log, and asks for the next ones.
-void ExchangeCopies(const std::shared_ptr<Partition>& partition,
-                    const internal::v1::ReplicaStart& start,
-                    internal::v1::ReplicaMark* agreed) {
-  if (!start.copy().encoded().empty()) {
-    partition->loop()->PostAlways([partition, start] {
-      if (!partition->Serve(LeaderEpoch(start.leader_epoch())).ok()) return;
-      partition->repair()->OnCopy(Offset(start.copy().begin()),
-                                  start.copy().encoded());
-    });
-  }
-  const std::optional<OffsetRange> wanted = partition->repair()->Wanted(
-      Offset(start.log_end()),
-      start.has_copy() ? Offset(start.copy().begin()) : kNoOffset);
-  if (!wanted.has_value()) return;
-  agreed->mutable_wanted()->set_begin(wanted->begin.value());
-  agreed->mutable_wanted()->set_end(wanted->end.value());
 }
 
 absl::Status OutOfOrder(std::string_view what) {
@@ -179,21 +140,6 @@ void LeaderFeed::Add(const internal::v1::ReplicaStart& start,
   *answer->mutable_ended() = ToProto(compared);
 }
 
-namespace {
-
-// Unlike Partition::EndOfEpoch, it never returns an estimate.
-std::optional<std::pair<LeaderEpoch, Offset>> EndOfEpochFor(
-    const log::PartitionLog& log, const RemoteRange& remote,
-    LeaderEpoch epoch) {
-  const auto local = log.EndOfEpoch(epoch);
-  if (local.has_value() || !remote.HasRecords() || epoch < remote.last_epoch ||
-      log.facts().log_start != remote.end)
-    return local;
-  return std::pair(remote.last_epoch, remote.end);
-}
-
-}  // namespace
-
 absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
                                  ReplicaAnswer* answer) {
   const std::optional<Uuid> topic = Uuid::Parse(start.topic_id());
@@ -209,60 +155,9 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
   LeaderEpoch epoch(start.leader_epoch());
   absl::StatusOr<Partition::Positions> now = partition->Serve(epoch);
   RETURN_IF_ERROR(now.status());
-  ASSIGN_OR_RETURN(const std::shared_ptr<const log::PartitionLog> log,
-                   partition->Log());
-  const replica::LogSummary follower{
-      .log_end = Offset(start.log_end()),
-      .last_epoch = LeaderEpoch(start.last_epoch()),
-      .tombstone_floor = Offset(start.tombstone_floor())};
-  const Offset tombstone_floor = log->facts().tombstone_floor;
-  ASSIGN_OR_RETURN(const Offset begin,
-                   BatchAt(*partition, epoch, now->local_start));
-  replica::LogComparison comparison = replica::CompareLogs(
-      follower,
-      {.begin = begin,
-       .log_end = now->log_end,
-       .tombstone_floor = tombstone_floor},
-      EndOfEpochFor(*log, now->remote, follower.last_epoch));
-  // The follower needs evicted records, or is new and may leave them out.
-  const bool evicted =
-      now->log_start < now->local_start &&
-      comparison.result == replica::LogComparison::Result::kRestart;
-  const bool is_new = follower.last_epoch == kNoLeaderEpoch &&
-                      follower.log_end <= now->log_start &&
-                      partition->tier().evicts() &&
-                      partition->tier().manifest() != nullptr;
-  if (now->remote.HasRecords() && begin <= now->remote.end &&
-      (evicted || is_new)) {
-    answer->mutable_restart()->set_remote_end(
-        std::max(begin, now->log_start.Next()).value());
-    return absl::OkStatus();
-  }
-  // An empty log may begin at a trim inside a batch, and cannot append that.
-  if (comparison.result == replica::LogComparison::Result::kAgreed &&
-      follower.last_epoch == kNoLeaderEpoch && follower.log_end > begin) {
-    ASSIGN_OR_RETURN(const Offset base,
-                     BatchAt(*partition, epoch,
-                             std::max(follower.log_end, now->local_start)));
-    if (base < follower.log_end)
-      comparison.result = replica::LogComparison::Result::kRestart;
-  }
-  switch (comparison.result) {
-    case replica::LogComparison::Result::kDiverged:
-      answer->mutable_diverged()->set_epoch(comparison.epoch.value());
-      answer->mutable_diverged()->set_end(comparison.epoch_end.value());
-      return absl::OkStatus();
-    case replica::LogComparison::Result::kRestart:
-      answer->mutable_restart()->set_begin(begin.value());
-      answer->mutable_restart()->set_tombstone_floor(tombstone_floor.value());
-      if (comparison.diverged_at.has_value()) {
-        answer->mutable_restart()->set_diverged_at(
-            comparison.diverged_at->value());
-      }
-      return absl::OkStatus();
-    case replica::LogComparison::Result::kAgreed:
-      break;
-  }
+  ASSIGN_OR_RETURN(const std::optional<Agreement> agreed,
+                   CompareFollower(*partition, *now, start, answer));
+  if (!agreed.has_value()) return absl::OkStatus();
   if (sessions_.size() >= kPartitionsPerClusterMax &&
       !sessions_.contains(start.session())) {
     return MakeError(ErrorCode::kLimitExceeded,
@@ -274,8 +169,8 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
   session.partition = partition;
   session.epoch = epoch;
   session.copying = true;
-  session.next = follower.log_end;
-  session.tombstone_floor = tombstone_floor;
+  session.next = Offset(start.log_end());
+  session.tombstone_floor = agreed->tombstone_floor;
   session.cursor = log::ReadCursor{.next = session.next};
   session.high_watermark = now->high_watermark;
   session.log_start = now->log_start;
@@ -286,7 +181,7 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
   env::TaskGroup::PostAlways(
       partition->loop(),
       [partition, epoch, follower_id = *follower_, self = shared_from_this(),
-       id = start.session(), begin, log_start = now->log_start,
+       id = start.session(), begin = agreed->begin, log_start = now->log_start,
        log_end = now->log_end] {
         // The leadership may have changed since the comparison, or the new
         // leader may still change its log as a follower. Its log may also have
