@@ -67,9 +67,15 @@ bool ReplicationFaults::MayLoseLog(const BrokerNode& broker,
                                    const SimPartition& partition) const {
   const image::PartitionState* state =
       deps_.checker->image().FindPartition(partition.key);
-  return std::count(state->replicas.begin(), state->replicas.end(),
-                    broker.id()) == 0 ||
-         IsCoveredWithout(broker, partition);
+  if (std::count(state->replicas.begin(), state->replicas.end(), broker.id()) ==
+      0)
+    return true;
+  // Its last report may still make it the only in-sync replica. The loss of
+  // that replica needs an operator.
+  if (!state->HasLeader() &&
+      !deps_.checker->image().FindBroker(broker.id())->fenced)
+    return false;
+  return IsCoveredWithout(broker, partition);
 }
 
 void ReplicationFaults::Step() {
