@@ -1,0 +1,99 @@
+// Tests of replicas that evict records, in simulated time. No test reads the
+// store, so only its metadata and its manifest exist.
+#include <gtest/gtest.h>
+
+#include <cerrno>
+#include <memory>
+#include <optional>
+
+#include "broker/remote/eviction.h"
+#include "tests/broker/replication/copying_cluster.h"
+#include "tests/support/matchers.h"
+
+namespace barnabas::broker {
+namespace {
+
+class EvictedLogTest : public testing::Test {
+ protected:
+  static constexpr Offset kUploadedEnd{10};
+
+  void Produce(uint64_t ticket) {
+    cluster_.Produce(1, ticket);
+    cluster_.RunFor(absl::Minutes(1));
+  }
+
+  void CommitManifest() {
+    const auto manifest = std::make_shared<remote::Manifest>(
+        remote::Manifest{cluster_.key(), Offset(0), kUploadedEnd});
+    manifest->epochs.Assign(LeaderEpoch(0), Offset(0));
+    cluster_.builder().Add([this](internal::v1::ClusterRecord& record) {
+      auto& remote = *record.mutable_remote_partition();
+      remote.set_topic_id(cluster_.key().topic.ToString());
+      remote.set_version(cluster_.image().version().value() + 1);
+      remote.set_manifest("first");
+      remote.set_end(kUploadedEnd.value());
+    });
+    cluster_.ApplyMetadata();
+    for (const int32_t broker : {1, 2, 3}) {
+      cluster_.PartitionOn(broker)->tier().Set({.manifest = manifest});
+      cluster_.PartitionOn(broker)->tier().set_evicts(true);
+    }
+    cluster_.RunFor(absl::Seconds(1));
+  }
+
+  void EvictOn(int32_t broker) {
+    const auto partition = cluster_.PartitionOn(broker);
+    partition->loop()->PostAlways([this, partition] {
+      Evict(partition, {.limit = kUploadedEnd, .early_bytes = 1}, &workers_,
+            [](const absl::Status& status) { EXPECT_OK(status); });
+    });
+    cluster_.RunFor(absl::Seconds(1));
+    ASSERT_EQ(cluster_.FactsOf(broker).log_start, kUploadedEnd);
+  }
+
+  CopyingCluster cluster_{1, 3, {}, image::kRemoteLevel};
+  support::SimWorkerPool workers_{cluster_.scheduler(), {}};
+};
+
+TEST_F(EvictedLogTest, ATrimEndsIfFollowersHaveEvictedMore) {
+  Produce(1);
+  Produce(2);
+  CommitManifest();
+  EvictOn(2);
+  EvictOn(3);
+  cluster_.Trim(1, Offset(5));
+  std::optional<absl::Status> trimmed;
+  const auto leader = cluster_.PartitionOn(1);
+  leader->loop()->PostAlways([&] {
+    leader->leader()->AwaitLogStart(
+        Offset(5), [&](const absl::Status& status) { trimmed = status; });
+  });
+  cluster_.RunFor(2 * PartitionAcks::kWaitMax);
+  EXPECT_EQ(trimmed, absl::OkStatus());
+}
+
+TEST_F(EvictedLogTest, AFailedRestartLeavesNoMarkAboveTheLog) {
+  Produce(1);
+  cluster_.Isolate(3, true);
+  Produce(2);
+  CommitManifest();
+  EvictOn(1);
+  cluster_.FilesOf(3)->plan()->Fail({.action = support::FileAction::kWrite,
+                                     .path_part = "first-producers",
+                                     .error = ENOSPC});
+  cluster_.Isolate(3, false);
+  bool was_empty = false;
+  for (int i = 0; i < 30'000; ++i) {
+    cluster_.RunFor(absl::Milliseconds(1));
+    const Offset end = cluster_.FactsOf(3).log_end;
+    was_empty |= end == Offset(0);
+    ASSERT_LE(cluster_.PartitionOn(3)->high_watermark(), end);
+  }
+  EXPECT_TRUE(was_empty);
+  cluster_.FilesOf(3)->plan()->Clear();
+  Produce(3);
+  EXPECT_EQ(cluster_.BytesOf(3), cluster_.BytesOf(1));
+}
+
+}  // namespace
+}  // namespace barnabas::broker
