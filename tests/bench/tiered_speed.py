@@ -133,7 +133,7 @@ class Bench(contextlib.ExitStack):
                 f'segment.bytes={64 << 20}']) as (bootstrap, topic, _, local):
             self._fill(bootstrap, topic, self.records)
             machine.wait_until(lambda: bytes_in(local()) == 0, 200,
-                               'the eviction', 0.2)
+                               f'the eviction in {side}', 0.2)
             machine.settle()
             return self._fetch(bootstrap, topic)
 
