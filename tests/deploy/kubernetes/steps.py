@@ -446,7 +446,9 @@ class Installation:
             cli('config set cluster remote.storage.enable=true')
             wait_for('a point', lambda: 'COMPLETE' in cli('remote points'),
                      TIMEOUT_S)
-            kubectl('delete', 'statefulsets,pods,pvc', '--all', '--now')
+            # A cascade would start the stop hooks, which wait for each other.
+            kubectl('delete', 'statefulsets', '--all', '--cascade=orphan')
+            kubectl('delete', 'pods,pvc', '--all', '--now')
             apply('restore')
             wait_for('a broker', lambda: cli('--help', check=False), TIMEOUT_S)
             print(kubectl('exec', 'barnabas-broker-0', '--', 'barnabas',
