@@ -48,8 +48,8 @@ absl::Status PrepareEviction(Partition& partition, const Eviction& eviction,
       if (manifest == nullptr) return absl::OkStatus();
       high_watermark = std::min(high_watermark, EndOfUploaded(*log, *manifest));
     }
-    // A worker syncs the rest soon. Only a lack of space lets the loop do that.
-    if (!eviction.early_bytes.has_value())
+    // A worker syncs the rest soon.
+    if (!eviction.disk_full)
       high_watermark = std::min(high_watermark, facts.synced_end);
     const Offset limit = std::min({eviction.limit, remote.end, high_watermark});
     log::KeptRange nothing;

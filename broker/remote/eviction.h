@@ -26,6 +26,9 @@ struct Eviction {
   // It is set while the disk is nearly full. The older half of the log then
   // goes, and an active segment of this size is closed.
   std::optional<int64_t> early_bytes = std::nullopt;
+  // Only on a full disk does the loop sync records in order to evict them,
+  // because all of its partitions wait meanwhile.
+  bool disk_full = false;
 };
 
 // `workers` sync and remove the files. `done` runs on the same loop.

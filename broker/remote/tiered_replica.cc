@@ -13,6 +13,13 @@
 #include "storage/log/offset_file.h"
 
 namespace barnabas::broker {
+namespace {
+
+absl::Status BusyReplica(const char* why) {
+  return MakeError(ErrorCode::kVersionMismatch, why, "try again later");
+}
+
+}  // namespace
 
 void TieredReplica::Note(const char* work, const absl::Status& status) {
   context_->Note(
@@ -136,6 +143,7 @@ void TieredReplica::BeginEviction(const image::PartitionState& state,
     const DiskGuard::Facts disk = context_->disk == nullptr
                                       ? DiskGuard::Facts()
                                       : context_->disk->facts();
+    eviction.disk_full = disk.full;
     if (disk.full || disk.free_bytes <
                          disk.total_bytes / 100 * (100 - kEarlyEvictionPercent))
       eviction.early_bytes = disk.full ? 1
@@ -434,9 +442,9 @@ void TieredReplica::Repair(const archive::Done& done) {
   const auto view = ViewIn(context_->image());
   if (!view.ok()) return done(view.status());
   if (slots_->uploads >= kChunksAtOnce)
-    return done(NotYet("it uploads too many other chunks"));
+    return done(BusyReplica("it uploads too many other chunks"));
   if (std::exchange(slots_->repairs, true))
-    return done(NotYet("an earlier repair still runs"));
+    return done(BusyReplica("an earlier repair still runs"));
   ++slots_->uploads;
   RepairObjects(context_, *view,
                 [slots = slots_, done](const absl::Status& status) {
@@ -454,7 +462,7 @@ void TieredReplica::Witness(const RemoteCall& call, const archive::Done& done) {
   if (!view.ok()) return done(view.status());
   if (!context_->access().ok()) return done(context_->access());
   if (slots_->checks >= kChunksAtOnce)
-    return done(NotYet("it checks too many other chunks"));
+    return done(BusyReplica("it checks too many other chunks"));
   ++slots_->checks;
   // It is a setting of each broker, and the leader's applies to its producers.
   view->producer_expiration_ms = asked.producer_expiration_ms();

@@ -1,16 +1,30 @@
 #include "storage/log/deleted_segments.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 #include <vector>
 
 #include "glog/logging.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/log/file_names.h"
+#include "storage/log/format.h"
 #include "storage/log/log_files.h"
 #include "storage/log/segment_swap.h"
 
 namespace barnabas::log {
+namespace {
+
+// The files beside a segment that compaction does not replace with it. Removing
+// even a small file may wait for the disk.
+std::array<std::string, 2> CompanionPaths(const std::string& directory,
+                                          Offset base) {
+  return {JoinPath(directory, FileName(base, kSnapshotSuffix)),
+          JoinPath(directory, FileName(base, kAbortedIndexSuffix))};
+}
+
+}  // namespace
 
 DeletedSegments::DeletedSegments(env::FileSystem* files, std::string directory)
     : files_(files), directory_(std::move(directory)) {}
@@ -29,6 +43,11 @@ absl::Status DeletedSegments::Add(std::shared_ptr<Segment> segment,
     return RemoveSegmentFiles(files_, directory_, segment->base());
   }
   RETURN_IF_ERROR(renamed);
+  // The caller removes those that keep their names, and gets the errors.
+  for (const std::string& path : CompanionPaths(directory_, segment->base())) {
+    if (files_->Exists(path))
+      files_->Rename(path, path + std::string(kDeletedSuffix)).IgnoreError();
+  }
   AddRenamed({std::move(segment)}, now_ms, delay_ms);
   return absl::OkStatus();
 }
@@ -55,17 +74,18 @@ absl::AnyInvocable<void()> DeletedSegments::Take(int64_t now_ms) {
   if (due.empty()) return nullptr;
   // The task also closes the segments, because closing a deleted file takes the
   // most time.
-  return
-      [files = files_, directory = directory_, due = std::move(due)]() mutable {
-        for (std::shared_ptr<Segment>& segment : due) {
-          const absl::Status removed =
-              RemoveSetAside(files, directory, segment->base());
-          LOG_IF(WARNING, !removed.ok())
-              << "A deleted segment of " << directory
-              << " is not removed before the next start: " << removed.message();
-          segment.reset();
-        }
-      };
+  return [files = files_, directory = directory_,
+          due = std::move(due)]() mutable {
+    for (std::shared_ptr<Segment>& segment : due) {
+      absl::Status removed = RemoveSetAside(files, directory, segment->base());
+      for (std::string& path : CompanionPaths(directory, segment->base()))
+        removed.Update(RemoveIfPresent(files, path.append(kDeletedSuffix)));
+      LOG_IF(WARNING, !removed.ok())
+          << "A deleted segment of " << directory
+          << " is not removed before the next start: " << removed.message();
+      segment.reset();
+    }
+  };
 }
 
 }  // namespace barnabas::log

@@ -41,19 +41,41 @@ class EvictedLogTest : public testing::Test {
     cluster_.RunFor(absl::Seconds(1));
   }
 
-  void EvictOn(int32_t broker) {
+  // Returns the new log start.
+  Offset EvictEarly(int32_t broker, bool disk_full) {
     const auto partition = cluster_.PartitionOn(broker);
-    partition->loop()->PostAlways([this, partition] {
-      Evict(partition, {.limit = kUploadedEnd, .early_bytes = 1}, &workers_,
-            [](const absl::Status& status) { EXPECT_OK(status); });
+    partition->loop()->PostAlways([this, partition, disk_full] {
+      Evict(partition,
+            {.limit = kUploadedEnd, .early_bytes = 1, .disk_full = disk_full},
+            &workers_, [](const absl::Status& status) { EXPECT_OK(status); });
     });
     cluster_.RunFor(absl::Seconds(1));
-    ASSERT_EQ(cluster_.FactsOf(broker).log_start, kUploadedEnd);
+    return cluster_.FactsOf(broker).log_start;
+  }
+
+  void EvictOn(int32_t broker) {
+    ASSERT_EQ(EvictEarly(broker, /*disk_full=*/true), kUploadedEnd);
   }
 
   CopyingCluster cluster_{1, 3, {}, image::kRemoteLevel};
   support::SimWorkerPool workers_{cluster_.scheduler(), {}};
 };
+
+TEST_F(EvictedLogTest, TheLoopSyncsOnlyOnAFullDisk) {
+  cluster_.SetTopic("flush", "os");
+  cluster_.RunFor(absl::Seconds(1));
+  cluster_.StallDisk(2, true);
+  cluster_.StallDisk(3, true);
+  Produce(1);
+  Produce(2);
+  CommitManifest();
+  EXPECT_EQ(EvictEarly(2, /*disk_full=*/false), Offset(0));
+  EXPECT_EQ(EvictEarly(3, /*disk_full=*/true), kUploadedEnd);
+  cluster_.StallDisk(2, false);
+  cluster_.StallDisk(3, false);
+  cluster_.RunFor(absl::Seconds(5));
+  EXPECT_EQ(EvictEarly(2, /*disk_full=*/false), kUploadedEnd);
+}
 
 TEST_F(EvictedLogTest, ATrimEndsIfFollowersHaveEvictedMore) {
   Produce(1);

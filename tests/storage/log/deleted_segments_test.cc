@@ -6,6 +6,8 @@
 #include <memory>
 #include <string>
 
+#include "storage/log/file_names.h"
+#include "storage/log/format.h"
 #include "tests/support/batches.h"
 #include "tests/support/fault_files.h"
 #include "tests/support/matchers.h"
@@ -40,6 +42,17 @@ TEST_F(DeletedSegmentsTest, WithADelayTheFilesAreRemovedAfterIt) {
   EXPECT_TRUE(files_.Exists("00000000000000000005.log.deleted"));
   remove();
   EXPECT_TRUE(files_.List(".").value().empty());
+}
+
+TEST_F(DeletedSegmentsTest, TheWriterLeavesSmallFilesToTheTaskToo) {
+  for (const std::string_view suffix : {kSnapshotSuffix, kAbortedIndexSuffix}) {
+    const std::string name = FileName(Offset(5), suffix);
+    ASSERT_OK(files_.Open(name, env::OpenMode::kCreateNew));
+    ASSERT_OK(deleted_.Add(Make(5), 100, 50));
+    EXPECT_TRUE(files_.Exists(name + ".deleted"));
+    deleted_.Take(150)();
+    EXPECT_TRUE(files_.List(".").value().empty());
+  }
 }
 
 TEST_F(DeletedSegmentsTest, WithoutSpaceForRenamingTheFilesAreRemovedAtOnce) {
