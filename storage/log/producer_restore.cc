@@ -288,9 +288,11 @@ absl::Status SyncSnapshot(const ProducerSource& source,
     VLOG(1) << path << " is computed from the log";
     ASSIGN_OR_RETURN(const RestoredProducers restored,
                      RestoreProducers(source, segments, now_ms));
-    RETURN_IF_ERROR(WriteSnapshot(source.files, source.directory,
-                                  source.trusted, restored.window)
-                        .status());
+    // A failed write must leave no incomplete snapshot.
+    return ReplaceFile(
+        source.files, source.directory,
+        FileName(source.trusted, kSnapshotSuffix),
+        SnapshotBytes(source.directory, source.trusted, restored.window));
   }
   ASSIGN_OR_RETURN(const auto file,
                    source.files->Open(path, env::OpenMode::kReadWrite));

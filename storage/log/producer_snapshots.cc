@@ -92,7 +92,8 @@ absl::AnyInvocable<absl::Status()> ProducerSnapshots::PrepareRemoval(
     // The removal is what ends these two conditions.
     LOG(WARNING) << "Until its next snapshot, a crash of " << source.directory
                  << " forgets the producers below offset " << source.trusted
-                 << ": " << status.message();
+                 << ": " << status.message()
+                 << "; free disk space, or run barnabas partition verify --all";
     return absl::OkStatus();
   };
 }

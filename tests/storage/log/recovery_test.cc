@@ -3,6 +3,8 @@
 #include <glog/logging.h>
 #include <gtest/gtest.h>
 
+#include <cerrno>
+
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/offset_file.h"
@@ -256,6 +258,15 @@ TEST_F(EvictedProducerTest, ADamagedSnapshotIsComputed) {
   files_.FlipBits(snapshot_, 20, 1);
   Evict();
   ExpectKnownAfterACrash();
+}
+
+TEST_F(EvictedProducerTest, AFullDiskLeavesNoIncompleteSnapshot) {
+  ASSERT_OK(files_.RemoveFile(snapshot_));
+  files_.plan()->Fail({.action = support::FileAction::kWrite,
+                       .path_part = std::string(kSnapshotSuffix),
+                       .error = ENOSPC});
+  Evict();
+  EXPECT_FALSE(files_.Exists(snapshot_));
 }
 
 TEST_F(EvictedProducerTest, AFailedWriteLeavesTheOnlySnapshot) {
