@@ -7,7 +7,9 @@ import concurrent.futures
 import datetime
 import json
 import os
+import pty
 import socket
+import subprocess
 import sys
 import unittest
 
@@ -237,6 +239,17 @@ class RestoreTest(unittest.TestCase):
         self.assertRegex(nodes.restore('--partial --dry-run').stdout,
                          r'bad +1 +PARTIAL.*\ngood +1 +ALL')
 
+    def restore_in_terminal(self, nodes):
+        keyboard, terminal = pty.openpty()
+        self.addCleanup(os.close, keyboard)
+        self.addCleanup(os.close, terminal)
+        os.write(keyboard, b'y\n')
+        return subprocess.run(
+            ['barnabas', 'cluster', 'restore', '-q', '--brokers', '1', '-o',
+             'json', '--config', nodes.folder / '100.yaml'], stdin=terminal,
+            stdout=subprocess.PIPE, stderr=terminal, timeout=PATIENCE_S,
+            check=True)
+
     def test_a_restore_takes_the_last_point_before_its_claim(self):
         self.old.cli(f'topic create notes -p 1 {TIERED}')
         self.old.await_point()
@@ -246,7 +259,7 @@ class RestoreTest(unittest.TestCase):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             # The command calls the controller after it has chosen a point.
             with socket.create_server((host, int(port))) as server:
-                restore = pool.submit(new.restore, '-o json')
+                restore = pool.submit(self.restore_in_terminal, new)
                 server.settimeout(PATIENCE_S)
                 server.accept()[0].close()
             self.old.cli(f'topic create later -p 1 {TIERED}')

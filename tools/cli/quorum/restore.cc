@@ -386,11 +386,12 @@ absl::Status StoreRestore::Run(int64_t at_ms) {
   RETURN_IF_ERROR(AwaitNodes());
   if (const NodeMetadata* used = FindUsedNode()) return Resume(*used, at_ms);
   // The claim may find a newer point, so only a question needs the table now.
-  std::string shown;
-  if (!session_.flags().writes.yes) {
-    RETURN_IF_ERROR(Print());
-    shown = inputs_.source;
-  }
+  // Programs read the other formats, and expect one document.
+  const std::string confirmed = inputs_.source;
+  const bool asks = !session_.flags().writes.yes;
+  const Form form = session_.flags().form.form;
+  const bool shown = asks && (form == Form::kTable || form == Form::kWide);
+  if (shown) RETURN_IF_ERROR(Print());
   const size_t brokers = inputs_.brokers.size();
   RETURN_IF_ERROR(session_.Confirm(absl::StrCat(
       "Restore the point of ", TimeText(name_.time_ms), " onto ", brokers,
@@ -403,13 +404,11 @@ absl::Status StoreRestore::Run(int64_t at_ms) {
       Uuid::FromRandom(env::RandomSeed(), env::RandomSeed());
   inputs_.read_only = flags_.read_only;
   if (!flags_.read_only) RETURN_IF_ERROR(Claim(at_ms));
-  if (shown != inputs_.source) {
-    if (!shown.empty())
-      session_.PrintLine("the former cluster has added the point of " +
-                         TimeText(name_.time_ms) +
-                         ", which is restored instead");
-    RETURN_IF_ERROR(Print());
-  }
+  const bool changed = confirmed != inputs_.source;
+  if (asks && changed)
+    session_.PrintLine("the former cluster has added the point of " +
+                       TimeText(name_.time_ms) + ", which is restored instead");
+  if (!shown || changed) RETURN_IF_ERROR(Print());
   ASSIGN_OR_RETURN(const image::ClusterImage restored,
                    archive::PlanRestoredImage(*point_, inputs_));
   RETURN_IF_ERROR(InstallImage(*channels_, access_.options.request_timeout,
