@@ -33,7 +33,9 @@ RemoteAgent* RemotePlane::agent() {
   }
   deps_.loop = loop_ = std::make_shared<env::ThreadEventLoop>(
       env::ThreadEventLoop::Options{.clock = clock_, .name = "remote"});
-  deps_.workers = &workers_.emplace(env::ThreadPool::Options{
+  deps_.workers = &workers_.emplace(
+      env::ThreadPool::Options{.name = "remote files", .threads = 4});
+  deps_.chunk_workers = &chunk_workers_.emplace(env::ThreadPool::Options{
       .name = "uploader", .threads = TieredReplica::kChunksAtOnce});
   deps_.store = &counted_.emplace(store_->store(), deps_.registry);
   deps_.url = archive::UrlOf(*config_);
@@ -67,6 +69,7 @@ void RemotePlane::Stop() {
   if (agent_.has_value()) {
     loop_->Stop();
     workers_->Stop();
+    chunk_workers_->Stop();
   }
   if (store_ != nullptr) store_->Stop();
 }

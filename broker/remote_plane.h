@@ -51,6 +51,7 @@ class RemotePlane final : private MetadataWatcher {
   std::optional<CountedStore> counted_;
   std::shared_ptr<env::ThreadEventLoop> loop_;
   std::optional<env::ThreadPool> workers_;
+  std::optional<env::ThreadPool> chunk_workers_;
   std::optional<RemoteAgent> agent_;
 };
 

@@ -33,6 +33,8 @@ struct RemoteDeps {
   std::shared_ptr<env::EventLoop> loop;
   // They read logs and write small files.
   env::WorkerPool* workers = nullptr;
+  // They build chunks, which must not wait behind the syncs of small files.
+  env::WorkerPool* chunk_workers = nullptr;
   object::ObjectStore* store = nullptr;
   std::string url;
   // Replicated topics may keep records only in the store.
@@ -133,9 +135,9 @@ class RemoteContext : public RemoteDeps {
   };
 
   archive::Archive archive_{store, loop};
-  remote::Uploads uploads_{{store, workers, &loop->clock(), sizes}};
+  remote::Uploads uploads_{{store, chunk_workers, &loop->clock(), sizes}};
   absl::Status access_ = NotYet("the broker has not reached the store yet");
-  // When the uploads so far have kept to this rate.
+  // The earliest time at which `upload_rate_` permits the next upload.
   absl::Duration uploads_paid_;
   int64_t upload_rate_ = 0;
 

@@ -2,11 +2,13 @@
 
 #include <malloc.h>
 #include <pthread.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <memory>
 #include <mutex>
 #include <thread>
 
@@ -16,6 +18,7 @@ namespace barnabas::env {
 namespace {
 
 constexpr int kKeptFreeBytesMax = static_cast<int>(512 * kMiB);
+constexpr int kMappedBytesMin = static_cast<int>(32 * kMiB);
 constexpr size_t kArenasMax = 64;
 
 // malloc_trim leaves the free end of each thread's arena, which has up to
@@ -44,7 +47,7 @@ void* TakeArenaBlocks(void* /*unused*/) {
 
 void TuneAllocator() {
   mallopt(M_TRIM_THRESHOLD, kKeptFreeBytesMax);
-  mallopt(M_MMAP_THRESHOLD, static_cast<int>(32 * kMiB));
+  mallopt(M_MMAP_THRESHOLD, kMappedBytesMin);
   // An arena reserves 64 MiB of addresses, which `ulimit -v` counts.
   rlimit addresses{};
   if (getrlimit(RLIMIT_AS, &addresses) != 0 ||
@@ -71,6 +74,15 @@ void TrimAllocator() {
     }
   }
   mallopt(M_TRIM_THRESHOLD, kKeptFreeBytesMax);
+}
+
+void ReserveLarge(std::string* buffer, size_t capacity) {
+  buffer->reserve(capacity);
+  void* begin = buffer->data();
+  // Without huge pages, the call fails and changes nothing.
+  if (capacity > kMappedBytesMin &&
+      std::align(2 * kMiB, 1, begin, capacity) != nullptr)
+    madvise(begin, capacity, MADV_HUGEPAGE);
 }
 
 }  // namespace barnabas::env

@@ -6,6 +6,9 @@
 #ifndef BARNABAS_STORAGE_ENV_ALLOCATOR_H_
 #define BARNABAS_STORAGE_ENV_ALLOCATOR_H_
 
+#include <cstddef>
+#include <string>
+
 namespace barnabas::env {
 
 void TuneAllocator();
@@ -13,6 +16,11 @@ void TuneAllocator();
 // Returns unused memory to the kernel. Any thread may call it, after a busy
 // period.
 void TrimAllocator();
+
+// Reserves `capacity` bytes, in huge pages if the kernel has them. A buffer
+// above 32 MiB always gets new memory, and the faults of small pages cost more
+// than filling it.
+void ReserveLarge(std::string* buffer, size_t capacity);
 
 }  // namespace barnabas::env
 

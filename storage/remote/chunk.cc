@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/allocator.h"
 #include "storage/record/crc32c.h"
 #include "storage/remote/fields.h"
 #include "storage/remote/object_ref.h"
@@ -53,7 +54,7 @@ absl::Status ChunkBuilder::Add(const record::BatchView& batch) {
   // Doubling would copy a large chunk several times.
   const size_t expected = sizes_.chunk_bytes + 2 * sizes_.block_bytes;
   if (block_position_ > 0 && bytes_.capacity() < expected)
-    bytes_.reserve(expected);
+    env::ReserveLarge(&bytes_, expected);
   bytes_.append(batch.bytes);
   end_ = header.NextOffset();
   block_newest_ms_ = std::max(block_newest_ms_, header.max_timestamp_ms);

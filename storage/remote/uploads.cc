@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/synchronization/mutex.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 
@@ -79,20 +80,31 @@ void Uploads::Write(const ReplicaView& leader, uint64_t attempt, Done done) {
         next.end == leader.manifest->end)
       return MakeError(ErrorCode::kNothingToChange,
                        "the store has all stable records");
-    PutFrom(job, 0);
+    PutAll(job);
     return absl::OkStatus();
   });
 }
 
-void Uploads::PutFrom(const std::shared_ptr<Job>& job, size_t index) {
-  if (index == job->objects.size()) return job->done(job->outcome);
-  NewObject& next = job->objects[index];
-  options_.store->Put(next.ref.NameIn(job->outcome.manifest->key),
-                      std::move(next.bytes),
-                      [this, job, index](const absl::Status& status) {
-                        if (!status.ok()) return job->done(status);
-                        PutFrom(job, index + 1);
-                      });
+// Their order does not matter, because the witness reads all of them before the
+// commit.
+void Uploads::PutAll(const std::shared_ptr<Job>& job) const {
+  struct Results {
+    absl::Mutex mutex;
+    size_t count ABSL_GUARDED_BY(mutex) = 0;
+    absl::Status status ABSL_GUARDED_BY(mutex);
+  };
+  const auto done =
+      [job, results = std::make_shared<Results>()](const absl::Status& put) {
+        absl::ReleasableMutexLock lock(&results->mutex);
+        results->status.Update(put);
+        if (++results->count < job->objects.size()) return;
+        const absl::Status status = results->status;
+        lock.Release();
+        status.ok() ? job->done(job->outcome) : job->done(status);
+      };
+  for (NewObject& each : job->objects)
+    options_.store->Put(each.ref.NameIn(job->outcome.manifest->key),
+                        std::move(each.bytes), done);
 }
 
 void Uploads::Check(const ReplicaView& witness, const Proposal& proposal,

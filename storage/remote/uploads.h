@@ -92,7 +92,7 @@ class Uploads {
            absl::AnyInvocable<absl::Status()> step);
   absl::Status Build(const ReplicaView& view, const ExtensionPlan& plan,
                      Job* job) const;
-  void PutFrom(const std::shared_ptr<Job>& job, size_t index);
+  void PutAll(const std::shared_ptr<Job>& job) const;
   void CompareFrom(const std::shared_ptr<Job>& job, size_t index,
                    int64_t position);
 

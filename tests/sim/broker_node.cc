@@ -177,6 +177,7 @@ BrokerNode::Remote::Remote(Life& life)
       .self = life.node->id_,
       .loop = loop,
       .workers = &life.workers,
+      .chunk_workers = &life.workers,
       .store = &store,
       .url = "simulated",
       .table = &life.table,
