@@ -390,7 +390,7 @@ class RunningBroker final : public BrokerProcess {
   absl::Status StartRemote() {
     Coordinator& coordinator = groups_->router()->coordinator();
     remote_ = std::make_unique<RemotePlane>(
-        &config_, &clock_, &published_state_.metadata,
+        &config_, &clock_, &files_, &published_state_.metadata,
         RemoteDeps{.self = BrokerId(config_.node().id()),
                    .table = data_->table(),
                    .reporter = connections_.reporter.get(),

@@ -27,7 +27,7 @@ RemoteAgent* RemotePlane::agent() {
   if (stopped_) return nullptr;
   if (agent_.has_value()) return &*agent_;
   if (store_ == nullptr) {
-    auto folder = archive::ConfiguredStore::Open(*config_, clock_);
+    auto folder = archive::ConfiguredStore::Open(*config_, clock_, logs_);
     CHECK(folder.ok()) << "a folder is opened without any check";
     store_ = *std::move(folder);
   }

@@ -21,9 +21,11 @@ class RemotePlane final : private MetadataWatcher {
   // `deps` lacks the loop, the workers and the store. All arguments outlive
   // this object.
   RemotePlane(const v1::BrokerNodeConfig* config, const env::Clock* clock,
-              MetadataNotifier* metadata, RemoteDeps deps)
+              const env::PosixFileSystem* logs, MetadataNotifier* metadata,
+              RemoteDeps deps)
       : config_(config),
         clock_(clock),
+        logs_(logs),
         metadata_(metadata),
         deps_(std::move(deps)) {}
 
@@ -40,6 +42,7 @@ class RemotePlane final : private MetadataWatcher {
 
   const v1::BrokerNodeConfig* const config_;
   const env::Clock* const clock_;
+  const env::PosixFileSystem* const logs_;
   MetadataNotifier* const metadata_;
 
   // It is taken after that of the notifier. The members below do not change

@@ -17,14 +17,17 @@ std::string UrlOf(const v1::BrokerNodeConfig& config) {
 }
 
 absl::StatusOr<std::unique_ptr<ConfiguredStore>> ConfiguredStore::Open(
-    const v1::BrokerNodeConfig& config, const env::Clock* clock) {
+    const v1::BrokerNodeConfig& config, const env::Clock* clock,
+    const env::PosixFileSystem* logs) {
   auto opened = std::make_unique<ConfiguredStore>();
+  opened->files_ =
+      std::make_unique<env::PosixFileSystem>(sysconf(_SC_OPEN_MAX), logs);
   if (!HasBucket(config)) {
     opened->workers_ = std::make_unique<env::ThreadPool>(
         env::ThreadPool::Options{.name = "store", .threads = 8});
     opened->store_ =
         std::make_unique<object::FolderStore>(object::FolderStore::Options{
-            UrlOf(config), &opened->files_, opened->workers_.get(), clock,
+            UrlOf(config), opened->files_.get(), opened->workers_.get(), clock,
             env::RandomSeed()});
     return opened;
   }
@@ -37,7 +40,7 @@ absl::StatusOr<std::unique_ptr<ConfiguredStore>> ConfiguredStore::Open(
       env::ThreadEventLoop::Options{.clock = clock, .name = "store"});
   object::KeySourceOptions source{
       remote.credentials(), address.region,      {},
-      &opened->files_,      opened->http_.get(), opened->loop_.get()};
+      opened->files_.get(), opened->http_.get(), opened->loop_.get()};
   for (char** each = environ; *each != nullptr; ++each) {
     const std::string text = *each;
     source.environment[text.substr(0, text.find('='))] =

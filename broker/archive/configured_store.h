@@ -26,8 +26,10 @@ inline bool HasBucket(const v1::BrokerNodeConfig& config) {
 
 class ConfiguredStore {
  public:
+  // A folder takes turns with `logs` if both are on one device.
   static absl::StatusOr<std::unique_ptr<ConfiguredStore>> Open(
-      const v1::BrokerNodeConfig& config, const env::Clock* clock);
+      const v1::BrokerNodeConfig& config, const env::Clock* clock,
+      const env::PosixFileSystem* logs = nullptr);
   ~ConfiguredStore() { Stop(); }
 
   object::ObjectStore* store() { return store_.get(); }
@@ -36,7 +38,7 @@ class ConfiguredStore {
 
  private:
   // The broker's own file system would report a slow store as a stalled disk.
-  env::PosixFileSystem files_;
+  std::unique_ptr<env::PosixFileSystem> files_;
   std::unique_ptr<env::ThreadPool> workers_;
   std::unique_ptr<env::ThreadEventLoop> loop_;
   std::unique_ptr<object::HttpClient> http_;

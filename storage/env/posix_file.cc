@@ -33,6 +33,7 @@
 #include "proto/types/text.h"
 #include "proto/types/units.h"
 #include "storage/env/descriptor_cache.h"
+#include "storage/env/write_back_turns.h"
 
 namespace barnabas::env {
 namespace {
@@ -107,12 +108,13 @@ class PosixFile final : public File {
 
   PosixFile(std::shared_ptr<DescriptorCache> descriptors,
             std::shared_ptr<DescriptorCache::Entry> entry, std::string path,
-            std::shared_ptr<absl::Mutex> write_back,
+            std::shared_ptr<WriteBackTurns> turns, bool preferred,
             std::shared_ptr<PendingWrites> pending)
       : descriptors_(std::move(descriptors)),
         entry_(std::move(entry)),
         path_(std::move(path)),
-        write_back_(std::move(write_back)),
+        turns_(std::move(turns)),
+        preferred_(preferred),
         pending_(std::move(pending)) {}
   ~PosixFile() override { descriptors_->Release(*entry_); }
 
@@ -268,10 +270,13 @@ class PosixFile final : public File {
 
   absl::Status WriteBack() override {
     ASSIGN_OR_RETURN(const Lease fd, Use());
-    ASSIGN_OR_RETURN(int64_t size, Size());
+    struct stat facts = {};
+    if (fstat(fd.get(), &facts) != 0) return PosixError(errno, "stat", path_);
+    WriteBackTurns::Writer writer(turns_.get(), facts.st_dev, preferred_);
+    int64_t size = facts.st_size;
     const int64_t end = size + kWriteBackExtraMax;
     while (written_back_ + kWriteBackPiece <= std::min(size, end)) {
-      absl::MutexLock lock(write_back_.get());
+      writer.BeginPiece();
       const PendingWrites::Guard pending(pending_.get());
       const int result = Uninterrupted([&] {
         return sync_file_range(fd.get(), written_back_, kWriteBackPiece,
@@ -279,8 +284,10 @@ class PosixFile final : public File {
                                    SYNC_FILE_RANGE_WRITE |
                                    SYNC_FILE_RANGE_WAIT_AFTER);
       });
-      if (result != 0 && errno == ENOSYS) break;
-      if (result != 0) return PosixError(errno, "sync", path_);
+      const int error = result == 0 ? 0 : errno;
+      writer.EndPiece();
+      if (error == ENOSYS) break;
+      if (error != 0) return PosixError(error, "sync", path_);
       written_back_ += kWriteBackPiece;
       ASSIGN_OR_RETURN(size, Size());
     }
@@ -377,7 +384,8 @@ class PosixFile final : public File {
   const std::shared_ptr<DescriptorCache> descriptors_;
   const std::shared_ptr<DescriptorCache::Entry> entry_;
   const std::string path_;
-  const std::shared_ptr<absl::Mutex> write_back_;
+  const std::shared_ptr<WriteBackTurns> turns_;
+  const bool preferred_;
   const std::shared_ptr<PendingWrites> pending_;
   // Where WriteBack continues. Sync does not depend on it.
   std::atomic<int64_t> written_back_ = 0;
@@ -522,8 +530,12 @@ std::string ReadBootId() {
 
 PosixFileSystem::PosixFileSystem() : PosixFileSystem(sysconf(_SC_OPEN_MAX)) {}
 
-PosixFileSystem::PosixFileSystem(int64_t descriptor_limit)
-    : whole_(std::make_shared<FileSystemSync>()),
+PosixFileSystem::PosixFileSystem(int64_t descriptor_limit,
+                                 const PosixFileSystem* background)
+    : turns_(background != nullptr ? background->turns_
+                                   : std::make_shared<WriteBackTurns>()),
+      preferred_(background != nullptr),
+      whole_(std::make_shared<FileSystemSync>()),
       descriptors_(std::make_shared<DescriptorCache>(
           DescriptorCache::Bounds::For(descriptor_limit),
           [writes = pending_, whole = whole_](int fd, const std::string& path) {
@@ -541,7 +553,7 @@ absl::StatusOr<std::unique_ptr<File>> PosixFileSystem::Open(
     const std::string& path, OpenMode mode) {
   ASSIGN_OR_RETURN(auto entry, descriptors_->Open(path, FlagsOf(mode)));
   return std::make_unique<PosixFile>(descriptors_, std::move(entry), path,
-                                     write_back_, pending_);
+                                     turns_, preferred_, pending_);
 }
 
 absl::Status PosixFileSystem::CreateDirectory(const std::string& path) {

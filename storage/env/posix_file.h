@@ -28,12 +28,16 @@ namespace barnabas::env {
 
 class DescriptorCache;
 class FileSystemSync;
+class WriteBackTurns;
 
 class PosixFileSystem final : public FileSystem {
  public:
   // Derives the bound from the present value of RLIMIT_NOFILE.
   PosixFileSystem();
-  explicit PosixFileSystem(int64_t descriptor_limit);
+  // If there is a `background`, the write-backs of this object take turns with
+  // its write-backs, and are preferred.
+  explicit PosixFileSystem(int64_t descriptor_limit,
+                           const PosixFileSystem* background = nullptr);
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path,
                                              OpenMode mode) override;
@@ -62,9 +66,8 @@ class PosixFileSystem final : public FileSystem {
  private:
   const std::shared_ptr<PendingWrites> pending_ =
       std::make_shared<PendingWrites>();
-  // Held while a file writes back one piece.
-  const std::shared_ptr<absl::Mutex> write_back_ =
-      std::make_shared<absl::Mutex>();
+  const std::shared_ptr<WriteBackTurns> turns_;
+  const bool preferred_;
   const std::shared_ptr<FileSystemSync> whole_;
   const std::shared_ptr<DescriptorCache> descriptors_;
 };
