@@ -33,6 +33,7 @@ absl::Status PlaceTopic(const RestoreInputs& inputs, uint64_t seed,
     image::PartitionState& state = topic.partitions[i];
     const image::PartitionState former = std::exchange(state, {});
     state.replicas = state.isr = assignment[i];
+    state.unproven = true;
     state.leader_epoch = former.leader_epoch;
     state.partition_epoch = former.partition_epoch;
     if (request.factor < wanted) state.placement.wanted_replicas = wanted;

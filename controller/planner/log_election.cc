@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "metadata/image/features.h"
+#include "metadata/image/history.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
@@ -146,9 +147,16 @@ class Comparison {
                        [&](const ReplicaLog* each) { return Has(log, *each); });
   }
 
+  // The new disks of a restored cluster report a power cut, because they have
+  // no clean stop. They have not acknowledged any record yet.
+  bool IsFirstAfterRestore() const {
+    return state_.unproven && image::RecoveredAt(image_).value() ==
+                                  image_.remote_store().restored_at();
+  }
+
   bool MayLackUnsynced(const ReplicaLog& log) const {
     return MayLackSynced(log) ||
-           (!state_.synced &&
+           (!state_.synced && !IsFirstAfterRestore() &&
             log.report->history() == LogReport::HISTORY_POWER_CUT);
   }
 

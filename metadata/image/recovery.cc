@@ -73,8 +73,8 @@ absl::Status RecoverPartition(const RecoveryInputs& inputs,
   partition.isr = {first};
   partition.leader = kNoBroker;
   partition.synced = false;
-  partition.unproven =
-      ComparesLogs(inputs.source) && partition.replicas.size() > 1;
+  partition.unproven = ComparesLogs(inputs.source) &&
+                       (partition.unproven || partition.replicas.size() > 1);
   return absl::OkStatus();
 }
 

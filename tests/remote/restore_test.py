@@ -223,6 +223,8 @@ class RestoreTest(unittest.TestCase):
     def test_a_damaged_log_does_not_stop_the_backup_of_others(self):
         self.old.destroy()
         nodes = self.enterContext(Nodes(self.store.section, brokers=1)).begin()
+        nodes.cli(f'topic create first -p 1 {TIERED}')
+        nodes.await_point()
         nodes.cli('topic create bad good -p 1')
         nodes.cli('produce bad', feed='intact\n')
         nodes.cli('produce good', feed='1\n')
@@ -237,20 +239,37 @@ class RestoreTest(unittest.TestCase):
         nodes.wait_for('a point',
                        lambda: 'PARTIAL' in nodes.cli('remote points'))
         self.assertRegex(nodes.restore('--partial --dry-run').stdout,
-                         r'bad +1 +PARTIAL.*\ngood +1 +ALL')
+                         r'(?s)bad +1 +PARTIAL.*\ngood +1 +ALL')
+        self.assertIn('--partial restores', nodes.restore('--dry-run').stderr)
+
+    def test_unsynced_topics_report_no_loss(self):
+        nodes = self.old
+        for count in (1, 3):
+            nodes.cli(f'topic create r{count} -r {count} -c flush=os {TIERED}')
+            nodes.cli(f'produce r{count}', feed='1\n')
+        nodes.await_point()
+        nodes.destroy()
+        nodes.start_all()
+        nodes.restore()
+        self.assertEqual(['1', '1'], nodes.lines('r1') + nodes.lines('r3'))
+        self.assertNotIn('RECORDS_LOST', nodes.findings())
 
     def restore_in_terminal(self, nodes):
         keyboard, terminal = pty.openpty()
         self.addCleanup(os.close, keyboard)
         self.addCleanup(os.close, terminal)
         os.write(keyboard, b'y\n')
-        return subprocess.run(
+        done = subprocess.run(
             ['barnabas', 'cluster', 'restore', '-q', '--brokers', '1', '-o',
              'json', '--config', nodes.folder / '100.yaml'], stdin=terminal,
             stdout=subprocess.PIPE, stderr=terminal, timeout=PATIENCE_S,
             check=True)
+        self.assertRegex(os.read(keyboard, 4096), rb'(?s)lacks records.*y/N')
+        return done
 
     def test_a_restore_takes_the_last_point_before_its_claim(self):
+        self.old.cli('topic create plain -p 1')
+        self.old.cli('produce plain', feed='1\n')
         self.old.cli(f'topic create notes -p 1 {TIERED}')
         self.old.await_point()
         new = self.empty_nodes(brokers=1)

@@ -377,6 +377,10 @@ absl::Status StoreRestore::AwaitPartitions(
 absl::Status StoreRestore::Run(int64_t at_ms) {
   ASSIGN_OR_RETURN(const archive::Catalog catalog, ReadCatalog());
   RETURN_IF_ERROR(Choose(catalog, at_ms));
+  if (const auto newest = catalog.ChoosePoint(at_ms, /*partial=*/true);
+      newest.ok() && !newest->complete && !flags_.partial)
+    session_.WarnOnce("the newer point of " + TimeText(newest->time_ms) +
+                      " lacks records; --partial restores it instead");
   if (session_.dry_run()) {
     RETURN_IF_ERROR(Print());
     session_.PrintDone("the cluster would be restored to " +
@@ -392,6 +396,14 @@ absl::Status StoreRestore::Run(int64_t at_ms) {
   const Form form = session_.flags().form.form;
   const bool shown = asks && (form == Form::kTable || form == Form::kWide);
   if (shown) RETURN_IF_ERROR(Print());
+  const bool complete =
+      std::all_of(point_->partitions().begin(), point_->partitions().end(),
+                  [](const auto& each) {
+                    return each.coverage() == archive::Cut::COVERAGE_COMPLETE;
+                  });
+  if (asks && !shown && !complete)
+    session_.WarnDespiteQuiet(
+        "the point lacks records of some topics; --dry-run lists them");
   const size_t brokers = inputs_.brokers.size();
   RETURN_IF_ERROR(session_.Confirm(absl::StrCat(
       "Restore the point of ", TimeText(name_.time_ms), " onto ", brokers,
