@@ -400,6 +400,8 @@ class RunningBroker final : public BrokerProcess {
                    .saved = [this] { return saved_->written(); },
                    .clock = data_->clock_watch(),
                    .disk = data_->disk(),
+                   .save_with_spare_space = std::bind_front(
+                       &SavedMetadata::PermitSpareSpace, saved_.get()),
                    .files = &files_,
                    .data_dir = directory_->path(),
                    .registry = &registry_,

@@ -11,6 +11,7 @@
 #include "proto/types/status_macros.h"
 #include "storage/log/format.h"
 #include "storage/log/metadata_file.h"
+#include "storage/log/spare_space.h"
 
 namespace barnabas::broker {
 namespace {
@@ -65,6 +66,11 @@ void SavedMetadata::Save(const image::ClusterImage& image) {
   writer_.PostAlways([this] { WriteAndPause(); });
 }
 
+void SavedMetadata::PermitSpareSpace() {
+  absl::MutexLock lock(&mutex_);
+  may_use_spare_ = changed_;
+}
+
 void SavedMetadata::WriteAndPause() {
   {
     absl::MutexLock lock(&mutex_);
@@ -81,13 +87,19 @@ void SavedMetadata::WriteAndPause() {
 
 bool SavedMetadata::WriteIfChanged() {
   image::ClusterImage image;
+  bool may_use_spare = false;
   {
     absl::MutexLock lock(&mutex_);
     if (!std::exchange(changed_, false)) return true;
     image = image_;
+    may_use_spare = std::exchange(may_use_spare_, false);
   }
-  const absl::Status written = log::WriteMetadataFile(
-      deps_.files, deps_.directory, image::SnapshotBytes(image));
+  const auto write = [this, bytes = image::SnapshotBytes(image)] {
+    return log::WriteMetadataFile(deps_.files, deps_.directory, bytes);
+  };
+  const absl::Status written =
+      may_use_spare ? log::SpareSpace(deps_.files, deps_.directory).Run(write)
+                    : write();
   if (std::exchange(failing_, !written.ok()) == written.ok()) {
     LOG_IF(INFO, written.ok()) << "The metadata is saved again";
     LOG_IF(WARNING, !written.ok())

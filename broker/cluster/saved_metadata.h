@@ -43,6 +43,9 @@ class SavedMetadata {
   // The last image that this run has written to the file.
   image::ClusterImage written() const;
   void Save(const image::ClusterImage& image);
+  // The next write may release the spare space of a full disk, because an
+  // eviction waits for it.
+  void PermitSpareSpace();
   // Ends the thread and writes the newest image. Blocks.
   void Stop();
 
@@ -62,6 +65,7 @@ class SavedMetadata {
   bool changed_ ABSL_GUARDED_BY(mutex_) = false;
   // Whether the thread writes or pauses.
   bool busy_ ABSL_GUARDED_BY(mutex_) = false;
+  bool may_use_spare_ ABSL_GUARDED_BY(mutex_) = false;
 
   // Accessed by the writing thread only.
   bool failing_ = false;

@@ -49,6 +49,9 @@ bool FollowerRole::MayUseReserve() const {
       !deps_.disk->HasAllowance() || deps_.syncer->lent()) {
     return false;
   }
+  // A segment is evicted only when all of its records are committed.
+  if (owner_->tier().evicts() && high_watermark_ < log_->facts().sealed_end)
+    return true;
   // A transaction holds readers back until its marker is committed.
   return !log_->producers().open().empty() ||
          log_->StableEnd(high_watermark_).held_by.has_value();
@@ -58,9 +61,12 @@ void FollowerRole::Connect() {
   ++session_;
   held_.clear();
   // A replica that cannot store anything would join the in-sync replicas and
-  // leave them again with each batch.
+  // leave them again with each batch. It still needs the leader's high
+  // watermark in order to evict its last segment.
+  const bool needs_mark =
+      owner_->tier().evicts() && high_watermark_ < log_->facts().log_end;
   absl::Status usable = deps_.syncer->CheckUsable();
-  if (usable.ok() && !owner_->IsInSyncHere() && !MayUseReserve())
+  if (usable.ok() && !owner_->IsInSyncHere() && !MayUseReserve() && !needs_mark)
     usable = CheckDisk();
   // It must not be in sync when its log is replaced by an empty one.
   if (owner_->IsDamaged())

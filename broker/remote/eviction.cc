@@ -59,6 +59,9 @@ absl::Status PrepareEviction(Partition& partition, const Eviction& eviction,
     if (*write == nullptr)
       *write = log->cleaning().PrepareStart(KeptBy(settings, eviction.now_ms),
                                             limit);
+    // The oldest segment may be more than half of the log.
+    if (*write == nullptr && eviction.early_bytes.has_value())
+      *write = log->cleaning().PrepareStart(nothing, limit);
     return absl::OkStatus();
   });
 }

@@ -23,7 +23,7 @@ struct Eviction {
   // The records below it were uploaded `local_ms` ago, whatever their
   // timestamps are.
   Offset aged_end{0};
-  // It is set while the disk is nearly full. The older half of the log then
+  // It is set while the disk is nearly full. At least the oldest segment then
   // goes, and an active segment of this size is closed.
   std::optional<int64_t> early_bytes = std::nullopt;
   // Only on a full disk does the loop sync records in order to evict them,

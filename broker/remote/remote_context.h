@@ -49,6 +49,8 @@ struct RemoteDeps {
   ClockWatch* clock = nullptr;
   // May be null.
   const DiskGuard* disk = nullptr;
+  // See SavedMetadata::PermitSpareSpace.
+  std::function<void()> save_with_spare_space = [] {};
   env::FileSystem* files = nullptr;
   std::string data_dir;
   env::Registry* registry = nullptr;

@@ -128,8 +128,8 @@ void TieredReplica::BeginEviction(const image::PartitionState& state,
   }
   const bool evicts = tiering.HasLocalRetention() && permitted.ok();
   partition_->tier().set_evicts(evicts);
-  Eviction eviction{std::min(
-      needed, Offset(context_->saved().RemoteOf(partition_->key()).end()))};
+  const Offset saved_end(context_->saved().RemoteOf(partition_->key()).end());
+  Eviction eviction{std::min(needed, saved_end)};
   if (context_->clock->MayDeleteByAge()) eviction.now_ms = context_->WallMs();
   // A store that does not answer may also have lost the records.
   if (evicts && context_->MayWrite()) {
@@ -149,6 +149,9 @@ void TieredReplica::BeginEviction(const image::PartitionState& state,
       eviction.early_bytes = disk.full ? 1
                                        : std::min(context_->sizes.chunk_bytes,
                                                   disk.total_bytes / 50);
+    if (disk.full && saved_end < partition_->remote().end)
+      context_->save_with_spare_space();
+    if (eviction.early_bytes.has_value()) AskForUpload(state);
   }
   evict_at_ = absl::InfiniteDuration();
   const auto done = context_->On(
@@ -163,6 +166,30 @@ void TieredReplica::BeginEviction(const image::PartitionState& state,
       [partition = partition_, eviction, workers = context_->workers, done] {
         Evict(partition, eviction, workers, done);
       });
+}
+
+void TieredReplica::AskForUpload(const image::PartitionState& state) {
+  const auto log = partition_->Log();
+  if (!log.ok() || !state.HasLeader() || state.leader == context_->self ||
+      context_->Now() < ask_at_)
+    return;
+  ask_at_ = context_->Now() + kPause;
+  // A busy leader uploads a newer segment by itself, in a whole chunk.
+  const Offset end = std::exchange(sealed_end_, (*log)->facts().sealed_end);
+  if (end <= std::max(partition_->remote().end, (*log)->facts().log_start))
+    return;
+  RemoteCall call = CallFor(state.leader_epoch);
+  call.set_positions(true);
+  call.set_urgent_end(end.value());
+  ask_at_ = absl::InfiniteDuration();
+  context_->Call(state.leader, call, 0,
+                 [this, self = shared_from_this()](
+                     const absl::StatusOr<RemoteAnswer>& answer) {
+                   VLOG_IF(1, !answer.ok())
+                       << "The request for an upload of " << partition_->key()
+                       << " is repeated: " << answer.status().message();
+                   ask_at_ = context_->Now() + kPause;
+                 });
 }
 
 void TieredReplica::BeginExpiry(const image::PartitionState& state) {
@@ -233,7 +260,7 @@ bool TieredReplica::IsChunkDue(const remote::ReplicaView& view) {
   }
   if (!waiting_since_.has_value()) waiting_since_ = context_->Now();
   const log::PartitionLog::Facts facts = view.log->facts();
-  if (facts.sealed_end > from ||
+  if (std::max(facts.sealed_end, urgent_end_) > from ||
       context_->Now() - *waiting_since_ >= kChunkAgeMax)
     return true;
   const int64_t chunk_bytes = context_->sizes.chunk_bytes;
@@ -403,6 +430,8 @@ void TieredReplica::Serve(const RemoteCall& call, const RemoteReply& reply) {
                                      ReadFrom::kAnyReplica);
   if (!now.ok()) return done(now.status());
   if (call.has_positions()) {
+    urgent_end_ = std::max(
+        urgent_end_, std::min(Offset(call.urgent_end()), now->stable_end));
     answer.set_evicts(partition_->tier().evicts());
     answer.set_stable_end(now->stable_end.value());
     answer.set_local_start(now->local_start.value());

@@ -67,6 +67,9 @@ class TieredReplica : public std::enable_shared_from_this<TieredReplica> {
 
   void BeginEviction(const image::PartitionState& state,
                      const config::Tiering& tiering, Offset needed);
+  // Asks the leader to upload the closed segments of this follower. It repeats
+  // that until they are in the store.
+  void AskForUpload(const image::PartitionState& state);
   void BeginExpiry(const image::PartitionState& state);
   // Trims what some replica has evicted, and then removes the manifest.
   void BeginRemoval(const image::ClusterImage& image);
@@ -96,6 +99,11 @@ class TieredReplica : public std::enable_shared_from_this<TieredReplica> {
   absl::Duration upload_at_;
   absl::Duration expire_at_;
   absl::Duration evict_at_;
+  absl::Duration ask_at_;
+  // Where the closed segments ended at the last AskForUpload.
+  Offset sealed_end_{0};
+  // A follower waits for the upload of the records below this offset.
+  Offset urgent_end_{0};
   // Since when stable records wait for a chunk, and since when that is due.
   std::optional<absl::Duration> waiting_since_;
   std::optional<absl::Duration> due_since_;

@@ -493,10 +493,9 @@ absl::StatusOr<Offset> SegmentedLog::RollActive(RollWhen when) {
   int64_t& created_ms = active_->age().created_ms;
   created_ms = std::min(created_ms, now_ms);
   if (active_->size() == 0) return active_->base();
-  if (when == RollWhen::kAlways) {
-    RETURN_IF_ERROR(Roll(now_ms));
-  } else if (IsAged(*active_, config_, options_.seed, now_ms)) {
-    // Retention can delete the segment only after it is closed.
+  if (when == RollWhen::kAlways ||
+      IsAged(*active_, config_, options_.seed, now_ms)) {
+    // The segment can be deleted only after it is closed.
     RETURN_IF_ERROR(Free([&] { return Roll(now_ms); }));
   }
   return active_->base();

@@ -25,7 +25,6 @@ from replicated_cluster import TOPIC, running_cluster
 from replicated_faults import COMBINATIONS, Faults, nodes_of
 from transaction_workload import DriverEndedError, ask
 
-SMALL_DISKS = [('small_disks', 'follower'), ('small_disks', 'all')]
 SMALL_DISK_BYTES = 64 << 20
 RECORD_BYTES = 10_000
 TWINS = ('plain', 'tiered')
@@ -75,6 +74,30 @@ def fill_followers(cluster):
     assert call(cluster, 'kcat', '-Ce', '-t', TOPIC, '-f', '%o ') == list(
         map(str, range(2000)))
     return 'the followers have evicted and caught up'
+
+
+def fill_disks(cluster, count, left_bytes):
+    """The topic is smaller than a chunk, and only its eviction gives space."""
+    cluster.create_topic(1, flush='os', remote_storage_enable='true',
+                         local_retention_ms='1d')
+    write = ('bench', 'produce', TOPIC, '--size=10000')
+    call(cluster, *write, '--records=2000')
+    for broker in sorted(BROKERS, key=cluster.leaders().count)[:count]:
+        cluster.disks[broker].fill(left_bytes)
+    call(cluster, *write, '--records=2000')
+    wait_for('all replicas in sync', cluster.in_sync, PATIENCE_S)
+    assert call(cluster, 'kcat', '-Ce', '-t', TOPIC, '-f', '%o ') == list(
+        map(str, range(4000)))
+    return 'the full brokers have evicted and caught up'
+
+
+SMALL_DISKS = {
+    ('small_disks', 'follower'): fill_followers,
+    ('small_disks', 'one'): lambda cluster: fill_disks(cluster, 1, 8 << 20),
+    ('small_disks', 'two'): lambda cluster: fill_disks(cluster, 2, 8 << 20),
+    ('small_disks', 'no_byte'): lambda cluster: fill_disks(cluster, 3, 0),
+    ('small_disks', 'all'): fill_small_disks,
+}
 
 
 def write_twins(cluster, program, stopping):
@@ -152,8 +175,7 @@ def run_combination(fault, role, seed, folder, programs):
         if (fault, role) in SMALL_DISKS:
             cluster.disk_bytes = SMALL_DISK_BYTES
             cluster.set_up()
-            return (fill_small_disks if role == 'all' else
-                    fill_followers)(cluster)
+            return SMALL_DISKS[fault, role](cluster)
         cluster.set_up()
         call(cluster, 'config', 'set', 'cluster', 'balance.mode=off',
              'remote.point.interval.ms=2s', 'remote.restore.window.ms=4s')
@@ -163,5 +185,5 @@ def run_combination(fault, role, seed, folder, programs):
 
 if __name__ == '__main__':
     combinations.main(__doc__, [*COMBINATIONS, *SMALL_DISKS],
-                      lambda _: [('wiped_disk', 'leader'), SMALL_DISKS[0]],
+                      lambda _: [('wiped_disk', 'leader'), *SMALL_DISKS][:-1],
                       run_combination)

@@ -77,6 +77,16 @@ TEST_F(EvictedLogTest, TheLoopSyncsOnlyOnAFullDisk) {
   EXPECT_EQ(EvictEarly(2, /*disk_full=*/false), kUploadedEnd);
 }
 
+TEST_F(EvictedLogTest, TheOldestSegmentGoesIfItIsMostOfTheLog) {
+  for (uint64_t ticket = 1; ticket <= 7; ++ticket) {
+    Produce(ticket);
+    // Without a manifest, it only closes the segment.
+    if (ticket >= 5) ASSERT_EQ(EvictEarly(2, /*disk_full=*/true), Offset(0));
+  }
+  CommitManifest();
+  EvictOn(2);
+}
+
 TEST_F(EvictedLogTest, ATrimEndsIfFollowersHaveEvictedMore) {
   Produce(1);
   Produce(2);

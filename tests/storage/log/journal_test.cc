@@ -547,7 +547,7 @@ TEST_F(JournalTest, ATruncationWithoutFileDescriptorsCanBeRepeated) {
 TEST_F(JournalTest, AfterAFailedRollTheNextFlushSyncsTheNames) {
   Store(0, 1);
   files_->plan()->Fail(
-      {.action = FileAction::kTruncate, .path_part = "0.log", .error = ENOSPC});
+      {.action = FileAction::kTruncate, .path_part = "0.log", .error = EMFILE});
   ASSERT_FALSE(Log(0)->cleaning().RollActive(RollWhen::kAlways).ok());
   const int64_t before = files_->plan()->CountOf(FileAction::kSyncDirectory);
   Store(0, 1);
