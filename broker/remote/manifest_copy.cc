@@ -109,17 +109,20 @@ void ManifestCopy::Save() {
   };
   const Known& known = is_saved(current_) ? expected_ : current_;
   const Known& other = is_saved(current_) ? current_ : expected_;
-  if (saving_ || is_saved(known) || !partition_->Log().ok()) return;
-  saving_ = true;
+  if (context_->Now() < save_at_ || is_saved(known) || !partition_->Log().ok())
+    return;
+  save_at_ = absl::InfiniteDuration();
   const size_t file =
       other.manifest != nullptr && saved_[0] == other.ref ? 1 : 0;
   saved_[file] = known.ref;
-  const auto done =
-      context_->On([self = shared_from_this()](const absl::Status& saved) {
-        self->saving_ = false;
-        LOG_IF(WARNING, !saved.ok() && self->partition_->Log().ok())
-            << "The manifest of partition " << self->partition_->key()
-            << " has no local copy until it changes: " << saved.message();
+  const auto done = context_->On(
+      [this, self = shared_from_this(), file](const absl::Status& saved) {
+        save_at_ = context_->Now() + absl::Seconds(saved.ok() ? 0 : 5);
+        if (!saved.ok()) saved_.at(file).clear();
+        LOG_IF(WARNING, !saved.ok() && !save_fails_ && partition_->Log().ok())
+            << "The manifest of partition " << partition_->key()
+            << " cannot be saved; the broker tries again: " << saved.message();
+        save_fails_ = !saved.ok();
       });
   context_->RunOnWorker([files = context_->files, directory = Directory(),
                          manifest = known.manifest, file, done] {

@@ -63,7 +63,9 @@ class ManifestCopy : public std::enable_shared_from_this<ManifestCopy> {
   absl::Duration load_at_;
   // The references of the manifests in the two files.
   std::array<std::string, 2> saved_;
-  bool saving_ = false;
+  // When the next write may begin. It is infinite while one runs.
+  absl::Duration save_at_;
+  bool save_fails_ = false;
   remote::ObjectRef page_ref_;
   remote::ManifestEntries page_;
 };

@@ -98,6 +98,19 @@ class FaultsTest(SharedCluster):
         nodes.await_eviction('former')
         self.assertEqual(['2', '3'], nodes.lines('former'))
 
+    def test_a_failed_copy_of_the_manifest_is_repeated(self):
+        nodes = self.nodes
+        nodes.cli(f'topic create copied -p 1 {EVICTING}')
+        folder = nodes.data(100) / (
+            nodes.ask('topic describe copied')['id'] + '-0')
+        nodes.wait_for('the log', (folder / 'durable-point').exists)
+        (folder / 'remote-manifest.tmp').mkdir()
+        nodes.cli('produce copied', feed='1\n')
+        nodes.wait_for('the failure', lambda: 'remote-manifest.tmp' in (
+            nodes.folder / '100.log').read_text())
+        (folder / 'remote-manifest.tmp').rmdir()
+        nodes.wait_for('the copy', (folder / 'remote-manifest').exists)
+
     def test_a_trim_reaches_followers_that_have_evicted_less(self):
         nodes = self.nodes
         nodes.cli(f'topic create uneven -p 1 -r 1 {TIERED} -c segment.ms=1s '
