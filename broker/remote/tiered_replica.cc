@@ -19,6 +19,19 @@ absl::Status BusyReplica(const char* why) {
   return MakeError(ErrorCode::kVersionMismatch, why, "try again later");
 }
 
+absl::Status CheckNoTransactionHolds(Partition& partition) {
+  const auto log = partition.Log();
+  if (!log.ok()) return absl::OkStatus();
+  const auto stable = (*log)->StableEnd(partition.high_watermark());
+  if (!stable.held_by.has_value()) return absl::OkStatus();
+  return MakeError(ErrorCode::kDiskFull,
+                   absl::StrCat("the disk is full, and an open transaction "
+                                "holds the records from offset ",
+                                stable.end.value(), " on"),
+                   "end the transaction: barnabas txn list --open, and "
+                   "barnabas txn abort ID");
+}
+
 }  // namespace
 
 void TieredReplica::Note(const char* work, const absl::Status& status) {
@@ -151,6 +164,7 @@ void TieredReplica::BeginEviction(const image::PartitionState& state,
                                                   disk.total_bytes / 50);
     if (disk.full && saved_end < partition_->remote().end)
       context_->save_with_spare_space();
+    if (disk.full) permitted = CheckNoTransactionHolds(*partition_);
     if (eviction.early_bytes.has_value()) AskForUpload(state);
   }
   evict_at_ = absl::InfiniteDuration();

@@ -25,6 +25,8 @@ from replicated_cluster import TOPIC, running_cluster
 from replicated_faults import COMBINATIONS, Faults, nodes_of
 from transaction_workload import DriverEndedError, ask
 
+SMALL_DISKS = [('small_disks', each) for each in (
+    'follower', 'one', 'no_byte', 'two', 'transaction', 'all')]
 SMALL_DISK_BYTES = 64 << 20
 RECORD_BYTES = 10_000
 TWINS = ('plain', 'tiered')
@@ -91,23 +93,35 @@ def fill_disks(cluster, count, left_bytes):
     return 'the full brokers have evicted and caught up'
 
 
-SMALL_DISKS = {
-    ('small_disks', 'follower'): fill_followers,
-    ('small_disks', 'one'): lambda cluster: fill_disks(cluster, 1, 8 << 20),
-    ('small_disks', 'two'): lambda cluster: fill_disks(cluster, 2, 8 << 20),
-    ('small_disks', 'no_byte'): lambda cluster: fill_disks(cluster, 3, 0),
-    ('small_disks', 'all'): fill_small_disks,
-}
+def start_driver(cluster, program, timeout_ms):
+    return clients.Process('twins', cluster.network.inside(
+        'callers', program, ','.join(map(cluster.client, BROKERS)), 'twins',
+        str(timeout_ms), TOPIC))
+
+
+def fill_in_transaction(cluster, program):
+    cluster.create_topic(1, remote_storage_enable='true',
+                         local_retention_ms='1d')
+    with start_driver(cluster, program, 600_000) as driver:
+        ask(driver, [], answered=0)
+        assert ask(driver, ['begin', f'send {TOPIC} 0 k open', 'flush 1'])
+        call(cluster, 'bench', 'produce', TOPIC, '--size=10000',
+             '--records=2000')
+        for broker in BROKERS:
+            cluster.disks[broker].fill(left_bytes=2 << 20)
+        wait_for('the finding', lambda: 'an open transaction holds' in str(
+            cluster.health()), PATIENCE_S)
+        call(cluster, 'txn', 'abort', 'twins', '--yes')
+    await_health(cluster)
+    return 'the brokers have evicted after the abort'
 
 
 def write_twins(cluster, program, stopping):
     """Returns the known outcomes of the transactions, by their value."""
     outcomes, values = {}, iter(range(TRANSACTIONS_MAX))
     for _ in values:
-        with contextlib.suppress(DriverEndedError), clients.Process(
-                'twins', cluster.network.inside(
-                    'callers', program, ','.join(map(cluster.client, BROKERS)),
-                    'twins', '10000', TOPIC)) as driver:
+        with contextlib.suppress(DriverEndedError), start_driver(
+                cluster, program, 10_000) as driver:
             ask(driver, [], answered=0)
             for value in values:
                 if stopping.wait(0.1):
@@ -175,7 +189,14 @@ def run_combination(fault, role, seed, folder, programs):
         if (fault, role) in SMALL_DISKS:
             cluster.disk_bytes = SMALL_DISK_BYTES
             cluster.set_up()
-            return SMALL_DISKS[fault, role](cluster)
+            fill, *arguments = {
+                'follower': [fill_followers],
+                'one': [fill_disks, 1, 8 << 20],
+                'two': [fill_disks, 2, 8 << 20],
+                'no_byte': [fill_disks, 3, 0],
+                'transaction': [fill_in_transaction, programs[3]],
+                'all': [fill_small_disks]}[role]
+            return fill(cluster, *arguments)
         cluster.set_up()
         call(cluster, 'config', 'set', 'cluster', 'balance.mode=off',
              'remote.point.interval.ms=2s', 'remote.restore.window.ms=4s')
@@ -185,5 +206,5 @@ def run_combination(fault, role, seed, folder, programs):
 
 if __name__ == '__main__':
     combinations.main(__doc__, [*COMBINATIONS, *SMALL_DISKS],
-                      lambda _: [('wiped_disk', 'leader'), *SMALL_DISKS][:-1],
+                      lambda _: [('wiped_disk', 'leader'), *SMALL_DISKS[:3]],
                       run_combination)
