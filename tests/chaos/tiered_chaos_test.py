@@ -12,6 +12,7 @@ small_disks/all, a topic grows to ten times the size of all disks instead.
 import concurrent.futures
 import contextlib
 import random
+import shutil
 import threading
 
 import combinations
@@ -100,6 +101,13 @@ def start_driver(cluster, program, timeout_ms):
 
 
 def fill_in_transaction(cluster, program):
+    def is_reported():
+        # A full broker frees some MiB even without an eviction.
+        for broker in BROKERS:
+            if shutil.disk_usage(cluster.disks[broker].place).free > 3 << 20:
+                cluster.disks[broker].fill(left_bytes=2 << 20)
+        return 'an open transaction holds' in str(cluster.health())
+
     cluster.create_topic(1, remote_storage_enable='true',
                          local_retention_ms='1d')
     with start_driver(cluster, program, 600_000) as driver:
@@ -107,10 +115,7 @@ def fill_in_transaction(cluster, program):
         assert ask(driver, ['begin', f'send {TOPIC} 0 k open', 'flush 1'])
         call(cluster, 'bench', 'produce', TOPIC, '--size=10000',
              '--records=2000')
-        for broker in BROKERS:
-            cluster.disks[broker].fill(left_bytes=2 << 20)
-        wait_for('the finding', lambda: 'an open transaction holds' in str(
-            cluster.health()), PATIENCE_S)
+        wait_for('the finding', is_reported, PATIENCE_S)
         call(cluster, 'txn', 'abort', 'twins', '--yes')
     await_health(cluster)
     return 'the brokers have evicted after the abort'
