@@ -87,6 +87,23 @@ TEST_F(EvictedLogTest, TheOldestSegmentGoesIfItIsMostOfTheLog) {
   EvictOn(2);
 }
 
+TEST_F(EvictedLogTest, AFullFollowerLearnsTheHighWatermark) {
+  Produce(1);
+  cluster_.Isolate(3, true);
+  cluster_.Produce(1, 2);
+  cluster_.RunFor(absl::Milliseconds(200));
+  cluster_.Isolate(2, true);
+  cluster_.SetDiskFull(2, true);
+  cluster_.Isolate(3, false);
+  Produce(3);
+  ASSERT_EQ(cluster_.FactsOf(2).log_end, kUploadedEnd);
+  ASSERT_LT(cluster_.PartitionOn(2)->high_watermark(), kUploadedEnd);
+  CommitManifest();
+  cluster_.Isolate(2, false);
+  cluster_.RunFor(absl::Minutes(1));
+  EvictOn(2);
+}
+
 TEST_F(EvictedLogTest, ATrimEndsIfFollowersHaveEvictedMore) {
   Produce(1);
   Produce(2);
