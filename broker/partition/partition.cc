@@ -271,8 +271,9 @@ bool Partition::IsCutOff(const Published& now) const {
 }
 
 void Partition::ReportUnusable(const absl::Status& why, bool damaged) const {
-  if (damaged)
-    return ReportDamage({key_, why, damaged}, /*blocks_follower=*/false);
+  if (damaged || CodeOf(why) == ErrorCode::kCorruptLog)
+    return ReportDamage({key_, why, /*damaged=*/true},
+                        /*blocks_follower=*/false);
   if (deps_.on_unusable != nullptr) deps_.on_unusable({key_, why, damaged});
 }
 

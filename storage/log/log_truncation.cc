@@ -123,6 +123,12 @@ absl::Status SegmentedLog::CutTo(const Segment::Extent& extent) {
   if (!status.ok()) return Fail(status);
   absl::StatusOr<RestoredProducers> restored = snapshots_.Restore(
       segments, facts().tombstone_floor, ProducerTimeMs(*options_.clock));
+  if (CodeOf(restored.status()) == ErrorCode::kCorruptRecord) {
+    // The disk works, so a replica can copy the log again.
+    return MakeError(ErrorCode::kCorruptLog,
+                     AsStd(Fail(restored.status()).message()),
+                     "barnabas storage verify DIR");
+  }
   if (!restored.ok()) return Fail(restored.status());
   status = aborted_files_.KeepBelow(segments, end.end);
   if (!status.ok()) return Fail(status);
