@@ -13,6 +13,21 @@ fail() {
   exit 1
 }
 
+# end_jobs: for the trap on EXIT. SIGTERM reaches only the script, so the program
+# that it waits for may still run. That program may also end at any moment.
+end_jobs() {
+  local job
+  for job in $(jobs -pr); do kill "$job" 2> /dev/null || true; done
+}
+
+# cpu_seconds: prints how long the cores of this machine have worked. Bazel's
+# server is no child of a command, so the times of children would omit it.
+cpu_seconds() {
+  local user nice system irq soft_irq
+  read -r _ user nice system _ _ irq soft_irq _ < /proc/stat
+  echo $(((user + nice + system + irq + soft_irq) / 100))
+}
+
 # on_terminal: whether stderr is a terminal.
 on_terminal() { [ -t 2 ] && [ "${CI:-}" != true ]; }
 

@@ -1,16 +1,17 @@
 """Counts the test cases of `bazel test` runs.
 
-    test_summary.py [--time NAME SECONDS]… [--expected-skips FILE]
+    test_summary.py [--time NAME SECONDS CPU-SECONDS]… [--expected-skips FILE]
                     [--table FILE] [--failed STAGE]… [--remark TEXT] EVENTS…
 
 EVENTS are files written with --build_event_json_file, one per run. It prints
-the given times, the slowest targets, each skipped case with its reason, each
-failed case and, in the last line, `N passed, N failed`. A target without cases
-of its own, because it crashed, timed out or was not built, counts as one failed
-case. So does a library or program that was not built. A shell test counts as
-one case. With --expected-skips, a skipped case fails unless a regular
-expression in FILE matches its line. The exit code is 1 if anything failed or
-nothing ran.
+the given times, the targets that used most CPU time, each skipped case with its
+reason, each failed case and, in the last line, `N passed, N failed`.
+
+A target without cases of its own, because it crashed, timed out or was not
+built, counts as one failed case. So does a library or program that was not
+built. A shell test counts as one case. With --expected-skips, a skipped case
+fails unless a regular expression in FILE matches its line. The exit code is 1
+if anything failed or nothing ran.
 
 --table writes the time of each target to FILE. --failed names a stage that ended
 with an error; it counts as a failed case unless a case of its own run has
@@ -34,6 +35,8 @@ from typing import NamedTuple
 
 _SKIPPED = re.compile(r'^(?:SKIPPED|NOT TESTED HERE): (.*)', re.M)
 _PART_SKIPPED = re.compile(r'NOT CHECKED HERE: (.*)')
+# measure_cpu.py prints this line.
+_CPU_TIME = re.compile(r'CPU time of the test: ([\d.]+) s')
 # GoogleTest begins a message with the file and line.
 _LOCATION = re.compile(r'^\S+:\d+(\s|$)')
 
@@ -50,6 +53,13 @@ def read_log(path):
         return ''
     with open(path, encoding='utf-8', errors='replace') as file:
         return file.read()
+
+
+def output_paths(result: dict) -> dict[str, str]:
+    """Returns the files of a test by their names."""
+    return {output.get('name'): urllib.parse.unquote(
+                urllib.parse.urlparse(output.get('uri', '')).path)
+            for output in result.get('testActionOutput', [])}
 
 
 def read_reason(case):
@@ -102,13 +112,9 @@ class Run:
                 self.expected.add(identity['targetCompleted']['label'])
         elif 'testResult' in identity and 'testResult' in event:
             result = event['testResult']
-            paths = {}
-            for output in result.get('testActionOutput', []):
-                uri = urllib.parse.urlparse(output.get('uri', ''))
-                paths[output.get('name')] = urllib.parse.unquote(uri.path)
             self.results.setdefault(
                 identity['testResult']['label'], []).append(
-                    (result.get('status', 'NO_STATUS'), paths))
+                    (result.get('status', 'NO_STATUS'), output_paths(result)))
 
 
 def summarize(run):
@@ -163,11 +169,13 @@ class TargetTime(NamedTuple):
     target: str
     run: str
     cached: bool
+    cpu_seconds: float
 
 
 def target_times(paths: list[str]) -> list[TargetTime]:
     """Returns the sum of the shards of each target, the slowest first."""
     seconds: dict[tuple[str, str, bool], float] = collections.defaultdict(float)
+    cpu_seconds = seconds.copy()
     for path in filter(os.path.exists, paths):
         for event in read_events(path):
             if result := event.get('testResult'):
@@ -178,15 +186,23 @@ def target_times(paths: list[str]) -> list[TargetTime]:
                        os.path.basename(path), bool(cached))
                 milliseconds = int(result.get('testAttemptDurationMillis', 0))
                 seconds[key] += milliseconds / 1000
-    return sorted((TargetTime(total, *key) for key, total in seconds.items()),
-                  reverse=True)
+                log = read_log(output_paths(result).get('test.log'))
+                if found := _CPU_TIME.findall(log):
+                    cpu_seconds[key] += float(found[-1])
+    return sorted((TargetTime(total, *key, cpu_seconds[key])
+                   for key, total in seconds.items()), reverse=True)
 
 
-def slowest_targets(paths: list[str], count: int = 10) -> list[str]:
-    """Returns a line for each of the targets that took longest."""
-    return [f'{time.seconds:5.0f} s  {time.target} ({time.run})'
-            for time in target_times(paths)
-            if time.seconds and not time.cached][:count]
+def time_line(seconds: float, cpu_seconds: float, name: str) -> str:
+    return f'{seconds:5.0f} s {cpu_seconds:5.0f} s CPU  {name}'
+
+
+def expensive_targets(paths: list[str], count: int = 10) -> list[str]:
+    """Returns a line for each of the targets that used most CPU time."""
+    times = sorted(target_times(paths), key=lambda time: -time.cpu_seconds)
+    return [time_line(time.seconds, time.cpu_seconds,
+                      f'{time.target} ({time.run})')
+            for time in times if time.seconds and not time.cached][:count]
 
 
 def write_table(paths: list[str], table: str) -> None:
@@ -194,7 +210,8 @@ def write_table(paths: list[str], table: str) -> None:
         print(*TargetTime._fields, sep='\t', file=file)
         for time in target_times(paths):
             print(f'{time.seconds:.1f}', time.target, time.run,
-                  'yes' if time.cached else 'no', sep='\t', file=file)
+                  'yes' if time.cached else 'no', f'{time.cpu_seconds:.1f}',
+                  sep='\t', file=file)
 
 
 def unexpected_skips(skips: list[str], path: str) -> list[str]:
@@ -207,7 +224,7 @@ def unexpected_skips(skips: list[str], path: str) -> list[str]:
 
 def main():
     parser = argparse.ArgumentParser()
-    parser.add_argument('--time', nargs=2, action='append', default=[])
+    parser.add_argument('--time', nargs=3, action='append', default=[])
     parser.add_argument('--expected-skips')
     parser.add_argument('--table')
     parser.add_argument('--failed', action='append', default=[])
@@ -225,10 +242,12 @@ def main():
         for skip in unexpected_skips(skips, options.expected_skips):
             skips.remove(skip)
             failures.append(f'{skip} (skipped, which is not expected)')
-    times = [f'{seconds:>5} s  {name}' for name, seconds in options.time]
-    for title, lines in (('Times:', times),
-                         ('Slowest targets:', slowest_targets(options.events)),
-                         ('Skipped:', skips), ('Failed:', failures)):
+    times = [time_line(float(seconds), float(cpu_seconds), name)
+             for name, seconds, cpu_seconds in options.time]
+    for title, lines in (
+            ('Stages, with the CPU time of the whole machine:', times),
+            ('Most expensive targets:', expensive_targets(options.events)),
+            ('Skipped:', skips), ('Failed:', failures)):
         if lines:
             print('\n  '.join([title, *lines]))
     if options.remark:

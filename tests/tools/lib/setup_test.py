@@ -7,13 +7,16 @@ import tempfile
 import unittest
 
 # The PATH has only these programs and the mocks, so nothing gets installed.
-PROGRAMS = ('bash', 'cat', 'comm', 'cut', 'dirname', 'dpkg', 'env', 'grep',
-            'id', 'mkdir', 'mktemp', 'readlink', 'rm', 'sed', 'sort', 'tail')
+PROGRAMS = ('bash', 'cat', 'comm', 'cut', 'dirname', 'env', 'flock',
+            'grep', 'id', 'mkdir', 'mktemp', 'readlink', 'rm', 'sed', 'sort',
+            'tail')
 MOCKS = {
     'apt-get': '''case $* in
         *--simulate*) echo "$PLAN"; [[ $PLAN != *E:* ]] ;;
         install*) printf 'installed %s\\n' "$@" >> "$HOME/added" ;;
     esac''',
+    'dpkg': '''[ "$1" != --compare-versions ] || exec /usr/bin/dpkg "$@"
+        echo "dpkg $1" >> "$HOME/added"''',
     'dpkg-query': 'echo "$STATUS"; cat "$HOME/added"',
     'npm': 'exit 1',
     'sudo': 'exec "$@"',
@@ -44,7 +47,8 @@ class SetupTest(unittest.TestCase):
             ['tools/setup', *words], capture_output=True, text=True,
             check=False,
             env={'HOME': self.home, 'PATH': str(self.home), 'PLAN': plan,
-                 'STATUS': status, 'BARNABAS_OS_RELEASE': release})
+                 'STATUS': status, 'BARNABAS_OS_RELEASE': release,
+                 'DPKG_ADMINDIR': self.home})
 
     def added(self):
         return (self.home / 'added').read_text().split()[1::2]
@@ -70,6 +74,23 @@ class SetupTest(unittest.TestCase):
         self.run_setup()
         self.assertEqual('Everything that is needed is installed.\n',
                          self.run_setup().stderr)
+
+    def test_interrupted_installation_is_completed_first(self):
+        self.run_setup(status='half-installed libllvm14')
+        self.assertRegex(' '.join(self.added()), '^--configure .*--fix-broken '
+                         '.*--reinstall libllvm14 .* clang ')
+
+    def test_journal_of_dpkg_shows_an_interruption(self):
+        (self.home / 'updates').mkdir()
+        (self.home / 'updates/0001').touch()
+        self.run_setup()
+        self.assertEqual('--configure', self.added()[0])
+
+    def test_only_headers_leaves_the_other_packages_for_later(self):
+        self.run_setup('--tests', '--only-headers',
+                       plan='Inst libc6-dev [1] (2 Debian)\nInst jq (1 Debian)')
+        self.assertEqual('libc6-dev', self.added()[-1])
+        self.assertNotIn('jq', self.added())
 
     def test_system_without_apt_is_refused(self):
         (self.home / 'apt-get').unlink()

@@ -24,6 +24,9 @@ if os.environ.get('WAIT_AT', '\n') in line:
     print('waiting', flush=True)
     print('interrupted' if signal.sigtimedwait(signals, 30) else 'left behind')
     sys.exit(8)
+if os.environ.get('MEET_AT', '\n') in line:
+    with open(os.environ['HOME'] + '/meeting', 'w') as meeting:
+        print(sys.argv[1], 'with niceness', os.nice(0), file=meeting)
 fails = os.environ.get('FAIL_AT', '\n') in line
 for word in sys.argv:
     if word.startswith('--build_event_json_file='):
@@ -40,7 +43,9 @@ class StagesTest(unittest.TestCase):
         self.root = pathlib.Path(
             self.enterContext(tempfile.TemporaryDirectory()))
         shutil.copytree('tools', self.root / 'tools')
-        (self.root / '.cache/barnabas').mkdir(parents=True)
+        self.versions = self.root / '.cache/barnabas/versions/tests'
+        self.versions.parent.mkdir(parents=True)
+        self.versions.write_text('installed')
         (self.root / 'calls').touch()
         self.set_system('bookworm')
         for name, text in (('bazel', BAZEL), ('tools/setup', '#!/bin/sh\n'),
@@ -70,7 +75,38 @@ class StagesTest(unittest.TestCase):
 
     def test_full_tier_ends_with_the_address_sanitizer(self):
         self.assertEqual((0, '4 passed, 0 failed'), self.result('--full'))
-        self.assertRegex(self.calls()[-1], '^test .*--config=sanitize')
+        self.assertRegex(self.calls()[-1], 'test .*--config=sanitize')
+
+    def test_sanitizer_builds_at_low_priority_while_kubernetes_starts(self):
+        os.mkfifo(self.root / 'meeting')
+        start = self.root / 'start'
+        start.write_text('#!/bin/sh\ntimeout 60 cat "$HOME/meeting"\n')
+        start.chmod(0o755)
+        command = self.start('--full', MEET_AT='--batch build',
+                             BARNABAS_KUBERNETES_START=start)
+        self.assertIn('base-sanitize with niceness 19', command.stdout.read())
+        self.assertEqual(0, command.wait())
+
+    def test_failed_build_in_the_background_is_counted(self):
+        self.assertEqual((1, '4 passed, 1 failed'),
+                         self.result('--full', FAIL_AT='--batch build'))
+
+    def test_first_build_does_not_wait_for_the_linters(self):
+        self.versions.unlink()
+        self.assertEqual((0, '2 passed, 0 failed'), self.result())
+        self.assertEqual(['build', 'test', 'test'],
+                         [call.split()[0] for call in self.calls()])
+
+    def test_jobs_limit_the_compilers(self):
+        self.result('--jobs', '7', '//a')
+        self.assertIn('--local_cpu_resources=7 ', self.calls()[0])
+
+    def test_long_tier_runs_all_cases_and_all_checks(self):
+        self.assertEqual((0, '3 passed, 0 failed'),
+                         self.result('--long', 'rotated', 'address'))
+        self.assertIn('=rotates --test_env=BARNABAS_ALL_CASES', self.calls()[1])
+        for call in self.calls()[2:]:
+            self.assertIn('--config=sanitize_all', call)
 
     def test_mirrors_continue_with_the_next_source_after_a_failure(self):
         self.assertEqual((1, '3 passed, 1 failed'),
@@ -96,8 +132,8 @@ class StagesTest(unittest.TestCase):
     def test_filter_without_targets_applies_to_all(self):
         self.assertEqual((0, '1 passed, 0 failed'),
                          self.result('--test_filter', 'Log.*'))
-        self.assertIn('--test_filter Log.* --config=opt -- //...',
-                      self.calls()[-1])
+        self.assertRegex(self.calls()[-1],
+                         r'--test_filter Log\.\* .*--config=opt -- //\.\.\.')
 
     def test_tier_refuses_a_filter(self):
         code, line = self.result('--full', '--test_tag_filters=x')
@@ -137,8 +173,8 @@ class StagesTest(unittest.TestCase):
             self.assertRaises(BlockingIOError, fcntl.flock, lock,
                               fcntl.LOCK_EX | fcntl.LOCK_NB)
 
-    def check_interruption(self, send, number):
-        command = self.start(WAIT_AT='build --color')
+    def check_interruption(self, send, number, tool='tools/test'):
+        command = self.start(tool=tool, WAIT_AT='build --color')
         self.assertIn('waiting\n', command.stdout)
         send(command.pid, number)
         self.assertIn('interrupted', command.stdout.read())
@@ -150,6 +186,7 @@ class StagesTest(unittest.TestCase):
 
     def test_sigterm_also_ends_bazel(self):
         self.check_interruption(os.kill, signal.SIGTERM)
+        self.check_interruption(os.kill, signal.SIGTERM, 'tools/build')
 
 
 if __name__ == '__main__':

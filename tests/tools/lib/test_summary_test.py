@@ -131,12 +131,13 @@ class TestSummaryTest(unittest.TestCase):
 
     def test_the_table_has_a_row_for_each_target(self):
         table = os.path.join(self.folder.name, 'table')
-        self.printed('<testcase name="a"/>', flags=['--table', table])
+        self.printed('<testcase name="a"/>', 'CPU time of the test: 2.50 s\n',
+                     flags=['--table', table])
         with open(table, encoding='utf-8') as file:
-            self.assertEqual('seconds\ttarget\trun\tcached\n'
-                             '0.0\t//a:a\tevents\tno\n', file.read())
+            self.assertEqual('seconds\ttarget\trun\tcached\tcpu_seconds\n'
+                             '0.0\t//a:a\tevents\tno\t2.5\n', file.read())
 
-    def test_the_slowest_targets_add_shards_and_omit_cached_results(self):
+    def test_expensive_targets_add_shards_and_omit_cached_results(self):
         path = os.path.join(self.folder.name, 'debug')
         with open(path, 'w', encoding='utf-8') as file:
             for label, seconds, cached in (
@@ -147,8 +148,9 @@ class TestSummaryTest(unittest.TestCase):
                     'testResult': {'cachedLocally': cached,
                                    'testAttemptDurationMillis':
                                        str(seconds * 1000)}}), file=file)
-        self.assertEqual(['    7 s  //b (debug)', '    5 s  //a (debug)'],
-                         test_summary.slowest_targets([path], 2))
+        self.assertEqual(['    7 s     0 s CPU  //b (debug)',
+                          '    5 s     0 s CPU  //a (debug)'],
+                         test_summary.expensive_targets([path], 2))
 
     def test_skipped_cases_and_reasons_precede_the_last_line(self):
         self.assertEqual(

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Builds one Debian package. tools/package calls it, with VERSION and
 # SOURCE_DATE_EPOCH in the environment, and the variables of libraries.py. The
-# program barnabas in the folder NATIVE writes the man pages and completions.
+# program barnabas in the folder NATIVE writes the man pages and completions. If
+# LINE_NUMBERS is not empty, the programs and the library keep theirs.
 #
 #   build.sh barnabas|barnabas-server PROGRAMS OUTPUT
 #   build.sh libbarnabas-dev LIBRARY OUTPUT
@@ -27,16 +28,28 @@ put() {
   cat > "$tree/$1"
 }
 
+# copy_program FROM TO
+copy_program() {
+  local main
+  "$DEB_HOST_MULTIARCH-nm" --defined-only "$1" > symbols
+  if [ -n "${LINE_NUMBERS:-}" ]; then
+    # Debian's archives may have line numbers although our own code has none.
+    main=$(awk '$3 == "main" { print $1 }' symbols)
+    [[ $("$DEB_HOST_MULTIARCH-addr2line" -e "$1" "$main") == *:[1-9]* ]] ||
+      fail "$1 has no line numbers; build it with tools/build --line-numbers"
+    "$DEB_HOST_MULTIARCH-objcopy" -R .comment "$1" "$2"
+  else
+    # One name of each function remains, for the trace of a crash.
+    awk '$2 ~ /^[tTW]$/ && !seen[$1]++ { print $3 }' symbols > functions
+    "$DEB_HOST_MULTIARCH-objcopy" --strip-all --keep-symbols=functions \
+      -R .comment "$1" "$2"
+  fi
+}
+
 add_programs() {
   local name sources libraries=(/usr/bin/python3 -I "$here/../libraries.py")
   mkdir -p "$tree/usr/bin"
-  # One name of each function remains, for the trace of a crash.
-  for name in "$@"; do
-    "$DEB_HOST_MULTIARCH-nm" --defined-only "$input/$name" |
-      awk '$2 ~ /^[tTW]$/ && !seen[$1]++ { print $3 }' > functions
-    "$DEB_HOST_MULTIARCH-objcopy" --strip-all --keep-symbols=functions \
-      -R .comment "$input/$name" "$tree/usr/bin/$name"
-  done
+  for name in "$@"; do copy_program "$input/$name" "$tree/usr/bin/$name"; done
   put "usr/share/lintian/overrides/$package" < "$here/lintian-overrides"
   dpkg-shlibdeps --warnings=0 "-l$SYSROOT"{,/usr}"/lib/$DEB_HOST_MULTIARCH" \
     "$tree"/usr/bin/*
@@ -101,7 +114,8 @@ add_library() {
   folder=usr/lib/$DEB_HOST_MULTIARCH
   read -ra flags < "$input/link_flags"
   put "$folder/libbarnabas.a" < "$input/library.a"
-  "$strip" -D --strip-debug -R .comment "$tree/$folder/libbarnabas.a"
+  [ -n "${LINE_NUMBERS:-}" ] ||
+    "$strip" -D --strip-debug -R .comment "$tree/$folder/libbarnabas.a"
   mkdir -p "$tree/usr/include"
   cp -r "$input/include" "$tree/usr/include/barnabas"
   sed "s|@version@|$VERSION|; s|@libdir@|/$folder|; s|@libs@|${flags[*]}|" \

@@ -1,6 +1,7 @@
 """Builds the container image from the Debian packages.
 
     build_image.py OUTPUT PACKAGE.deb…
+    build_image.py --list PROGRAM…   prints the Debian packages that it uses
 
 tools/package calls it, with REVISION and SOURCE_DATE_EPOCH in the environment.
 The first layer has the libraries that the programs load, from Debian's
@@ -53,16 +54,21 @@ def _system_layer(shared: list[Path], packages: set[str]) -> Tree:
     return tree
 
 
+def _dependencies(programs: list[Path]) -> tuple[list[Path], set[str]]:
+    """Returns the shared libraries and the Debian packages of the image."""
+    shared = libraries.shared_libraries(programs, 'libcurl.so.4')
+    return shared, (libraries.owners(shared) | libraries.static_packages() |
+                    {'base-files', 'ca-certificates'})
+
+
 def _layers(debs: list[str]) -> list[Tree]:
     with tempfile.TemporaryDirectory() as folder:
         for deb in debs:
             run('dpkg-deb', '--extract', deb, folder)
         programs = list(Path(folder, 'usr/bin').iterdir())
-        shared = libraries.shared_libraries(programs, 'libcurl.so.4')
+        shared, packages = _dependencies(programs)
         own = {f'usr/bin/{file.name}': Entry(file.read_bytes(), mode=0o755)
                for file in programs}
-    packages = (libraries.owners(shared) | libraries.static_packages() |
-                {'base-files', 'ca-certificates'})
     status = [libraries.status(packages)]
     status += [run('dpkg-deb', *libraries.SHOW_STATUS, deb) for deb in debs]
     own['var/lib/dpkg/status'] = Entry(''.join(status).encode())
@@ -93,4 +99,8 @@ def main(output: str, debs: list[str]) -> None:
 
 
 if __name__ == '__main__':
-    main(sys.argv[1], sys.argv[2:])
+    if sys.argv[1] == '--list':
+        _, names = _dependencies([Path(path) for path in sys.argv[2:]])
+        print(*sorted(names), sep='\n')
+    else:
+        main(sys.argv[1], sys.argv[2:])

@@ -1,0 +1,54 @@
+"""Tests the program under which Bazel runs each test."""
+
+import subprocess
+import sys
+import unittest
+
+# A detached server computes. It then ends, or waits for the end of its input.
+WITH_SERVER = """
+import os, sys, time
+done, busy = os.pipe()
+if os.fork() == 0:
+    os.setsid()
+    if os.fork() == 0:
+        while time.process_time() < 0.3:
+            pass
+        if sys.argv[1] == 'stays':
+            os.close(busy)
+            sys.stdin.read()
+    os._exit(0)
+os.close(busy)
+os.read(done, 1)
+"""
+MEASURE = 'tools/lib/measure_cpu.py'
+ENVIRONMENT = {'TEST_TARGET': '//a'}
+
+
+def run(*command):
+    return subprocess.run(command, env=ENVIRONMENT, capture_output=True,
+                          check=False)
+
+
+class MeasureCpuTest(unittest.TestCase):
+
+    def test_detached_server_is_counted(self):
+        for mode in ('ends', 'stays'):
+            with self.subTest(mode), subprocess.Popen(
+                    [MEASURE, sys.executable, '-c', WITH_SERVER, mode],
+                    env=ENVIRONMENT, stdin=subprocess.PIPE,
+                    stderr=subprocess.PIPE) as test:
+                seconds = float(test.stderr.readline().split()[-2])
+                self.assertGreater(seconds, 0.25)
+
+    def test_failure_remains_a_failure(self):
+        for script, code in (('exit 3', 3), ('kill -9 $$', 137)):
+            self.assertEqual(code,
+                             run(MEASURE, '/bin/sh', '-c', script).returncode)
+
+    def test_environment_and_signals_are_unchanged(self):
+        command = ('/bin/sh', '-c', 'env; grep SigIgn /proc/self/status')
+        self.assertEqual(run(*command).stdout, run(MEASURE, *command).stdout)
+
+
+if __name__ == '__main__':
+    unittest.main()
