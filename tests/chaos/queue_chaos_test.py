@@ -8,7 +8,7 @@ librdkafka and franz-go share the queues of queue_workload.py on a new cluster.
 queue_history.py must find no anomaly. The role `each` kills workers and brokers
 in turn. With `long_job`, one record stays leased through a rolling restart.
 
-Without options, it runs small forms of these two, without Kafka's clients.
+Without options, it runs a small form of one of these, without Kafka's clients.
 """
 
 import concurrent.futures
@@ -22,6 +22,7 @@ import threading
 import time
 
 import combinations
+from harness import rotation
 from harness.commands import PULSE, wait_for
 from harness.machines import BROKERS, PATIENCE, say
 from harness.namespaces import Trouble
@@ -377,4 +378,6 @@ def run_combination(fault, role, seed, folder, programs):
 
 
 if __name__ == '__main__':
-    combinations.main(__doc__, COMBINATIONS, lambda _: SMALL, run_combination)
+    combinations.main(__doc__, COMBINATIONS,
+                      lambda seed: rotation.share(SMALL, seed=seed),
+                      run_combination)

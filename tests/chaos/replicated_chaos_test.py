@@ -9,7 +9,7 @@ nodes with this role. Every acknowledged record must be read once and in order.
 Then all replicas must be in sync and equal. A combination counts only if the
 fault had an effect and at least 20,000 records were acknowledged.
 
-Without options, it runs 10 combinations, which change with the commit.
+Without options, it runs 2 combinations, which the seed chooses.
 """
 
 import random
@@ -20,7 +20,7 @@ import time
 
 import combinations
 import replicated_state_faults as state_faults
-from harness import machines
+from harness import machines, rotation
 from harness.commands import wait_for
 from harness.machines import BROKERS, PATIENCE, say
 from harness.namespaces import Trouble
@@ -31,21 +31,13 @@ RATE = 2500
 ACKNOWLEDGED_MIN = 20000
 # Records that are committed before the fault.
 BEFORE = 3000
-# How long records are produced. Most faults are repaired within 10 s.
-LOAD_S = 14
-# On a busy machine, it takes long to fill the last block of the metadata log.
-LONGER_LOAD_S = {('restart', 'all'): 24, ('full_disk', 'all'): 35,
-                 ('full_disk', 'controller'): 35}
+# Records that are committed after the repair.
+AFTER = 1000
 PATIENCE_S = 120
-# Faults of the state end the load themselves. This is its limit.
-STATE_LOAD_S = 150
+# The test ends the load long before.
+LOAD_S_MAX = 600
 # After a fault of the network, partitions should be writable within this time.
 WRITABLE_AIM_S = 5
-SAMPLE = 4
-STATE_SAMPLE = 2
-# Has no common divisor with the number of combinations, so that the seeds
-# select different faults and roles.
-STRIDE = 11
 VERDICT = re.compile(r'verified: (\d+) acknowledged, (\d+) read, (\d+) lost, '
                      r'(\d+) doubled, (\d+) out of order')
 PAUSE = re.compile(r'(\d+) errors, longest pause (\d+) ms')
@@ -125,23 +117,28 @@ def await_health(cluster):
         raise Trouble('%s: %s' % (trouble, cluster.health())) from None
 
 
+def finish_after_repair(cluster, load):
+    """Returns the number of acknowledged records."""
+    load.check_running()
+    say('the fault is repaired')
+    wait_for('all replicas in sync', cluster.in_sync, PATIENCE)
+    wait_for('a settled quorum', cluster.settled, PATIENCE)
+    enough = max(cluster.committed(), ACKNOWLEDGED_MIN) + AFTER
+    wait_for('enough records', lambda: cluster.committed() > enough, PATIENCE_S)
+    load.stop_sending()
+    return load.finish()
+
+
 def run_state_fault(cluster, fault, role, choice):
     size = state_faults.LARGE_BYTES if fault == 'large_packets' else 100
-    with Load(cluster, STATE_LOAD_S, '--size', str(size), '--batch',
+    with Load(cluster, LOAD_S_MAX, '--size', str(size), '--batch',
               '32KiB') as load:
         wait_for('records', lambda: cluster.committed() > BEFORE, PATIENCE)
         faults = state_faults.StateFaults(cluster, role,
                                           nodes_of(cluster, role), choice)
         say('%s of %s %d' % (fault, role, faults.node))
         getattr(faults, fault)()
-        load.check_running()
-        say('the fault is repaired')
-        wait_for('all replicas in sync', cluster.in_sync, PATIENCE)
-        wait_for('a settled quorum', cluster.settled, PATIENCE)
-        wait_for('enough records',
-                 lambda: cluster.committed() > ACKNOWLEDGED_MIN, PATIENCE)
-        load.stop_sending()
-        acknowledged = load.finish()
+        acknowledged = finish_after_repair(cluster, load)
     assert not load.errors, '%d records failed' % load.errors
     await_health(cluster)
     cluster.check_logs()
@@ -159,26 +156,20 @@ def run_combination(fault, role, seed, folder, programs):
         if (fault, role) in state_faults.COMBINATIONS:
             cluster.clock_library = programs[3] if programs[3:] else None
             return run_state_fault(cluster, fault, role, choice)
-        with Load(cluster, LONGER_LOAD_S.get((fault, role), LOAD_S)) as load:
+        with Load(cluster, LOAD_S_MAX) as load:
             wait_for('records', lambda: cluster.committed() > BEFORE, PATIENCE)
             nodes = nodes_of(cluster, role)
             say('%s of %s %s' % (fault, role, nodes))
             getattr(Faults(cluster, role, nodes, choice), fault)()
-            load.check_running()
-            say('the fault is repaired')
-            wait_for('all replicas in sync', cluster.in_sync, PATIENCE)
-            wait_for('a settled quorum', cluster.settled, PATIENCE)
-            acknowledged = load.finish()
+            acknowledged = finish_after_repair(cluster, load)
         wait_for('all replicas in sync', cluster.in_sync, PATIENCE)
         cluster.check_logs()
         return '%d acknowledged' % acknowledged
 
 
 def combinations_of_seed(seed):
-    return [known[(seed * count + i) * STRIDE % len(known)]
-            for known, count in ((COMBINATIONS, SAMPLE),
-                                 (state_faults.COMBINATIONS, STATE_SAMPLE))
-            for i in range(count)]
+    return [*rotation.share(COMBINATIONS, seed=seed),
+            *rotation.share(state_faults.COMBINATIONS, seed=seed)]
 
 
 if __name__ == '__main__':

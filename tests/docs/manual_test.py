@@ -5,6 +5,7 @@
 Without a page, it follows all pages in the order of docs/README.md.
 """
 
+import compileall
 import os
 import re
 import sys
@@ -61,6 +62,10 @@ def install_package(home: Path) -> None:
     (home / 'bin/python3').symlink_to(sys.executable)
     os.environ.update(PYTHONPATH=f'{ROOT}/client/python',
                       PYTHONDONTWRITEBYTECODE='1')
+    # Otherwise each example compiles the package. By hand, the bytecode would
+    # go into the source tree.
+    if 'TEST_SRCDIR' in os.environ:
+        compileall.compile_dir(ROOT / 'client/python/barnabas', quiet=1)
 
 
 def install_libraries(home: Path) -> None:

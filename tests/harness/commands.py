@@ -9,6 +9,9 @@ import time
 PATIENCE_S = 60
 PAUSE_S_MIN = 0.02
 PAUSE_S_MAX = 0.2
+# A wait that has lasted this long continues with the longer pause.
+LONG_WAIT_S = 3
+LONG_PAUSE_S = 0.5
 # Never set. It serves for waiting between two checks.
 PULSE = threading.Event()
 
@@ -58,13 +61,17 @@ def wait_for(what, condition, patience_s=PATIENCE_S, brief=False):
     stays short with `brief`, for a state that ends by itself.
     """
     begin = time.monotonic()
-    while (elapsed := time.monotonic() - begin) < patience_s:
-        found = condition()
-        if found:
+    while True:
+        # One check begins after the deadline, because a busy machine may have
+        # delayed this process instead of the awaited event.
+        elapsed = time.monotonic() - begin
+        if found := condition():
             return found
-        PULSE.wait(PAUSE_S_MIN if brief else
+        if elapsed >= patience_s:
+            raise AssertionError('not in %d s: %s' % (patience_s, what))
+        pause_s = (LONG_PAUSE_S if elapsed > LONG_WAIT_S else
                    min(PAUSE_S_MIN + elapsed / 4, PAUSE_S_MAX))
-    raise AssertionError('not in %d s: %s' % (patience_s, what))
+        PULSE.wait(PAUSE_S_MIN if brief else pause_s)
 
 
 def time_until(what, condition, timeout_s=PATIENCE_S):

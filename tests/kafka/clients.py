@@ -1,10 +1,12 @@
 """Builds and runs the programs in drivers/, one for each client library."""
 
 import collections
+import fcntl
 import functools
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import tempfile
 import threading
@@ -21,8 +23,7 @@ MAIN = ('java', 'librdkafka', 'franz-go')
 ALL = (*MAIN, 'aiokafka', 'sarama', 'kafka-go', 'kafkajs')
 PROTOCOLS = ('eager', 'cooperative', 'consumer')
 _DRIVERS = pathlib.Path(__file__).absolute().parent / 'drivers'
-# These make a program of a few seconds start faster.
-_JVM_FLAGS = ('-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx256m')
+_JVM_FLAGS = (*installed.JVM_FLAGS, '-Xmx256m')
 _BUILD_S_MAX = 900
 
 
@@ -98,14 +99,18 @@ def java_program(name):
 @functools.cache
 def _go_program():
     program = new_folder('go') / 'driver'
-    # With the lock, only the first of several tests compiles the libraries.
-    # Without optimisation, they compile faster.
-    subprocess.run(_with_tools(
-        'go', f'GOMODCACHE={installed.GO_MODULES}',
-        f'GOCACHE={installed.GO_BUILD_CACHE}', 'GOPROXY=off', 'CGO_ENABLED=0',
-        'flock', installed.GO_MODULES, 'go', 'build', '-trimpath',
-        '-buildvcs=false', '-gcflags=all=-N -l -dwarf=false', '-o', program),
-        cwd=_DRIVERS / 'go', check=True, timeout=_BUILD_S_MAX)
+    # Only the first of several tests compiles and links, because Go keeps a
+    # program that is up to date. Without optimisation, it compiles faster.
+    with open(installed.GO_DRIVER.with_suffix('.lock'), 'wb') as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        subprocess.run(_with_tools(
+            'go', f'GOMODCACHE={installed.GO_MODULES}',
+            f'GOCACHE={installed.GO_BUILD_CACHE}', 'GOPROXY=off',
+            'CGO_ENABLED=0', 'go', 'build', '-trimpath', '-buildvcs=false',
+            '-gcflags=all=-N -l -dwarf=false', '-o', installed.GO_DRIVER),
+            cwd=_DRIVERS / 'go', check=True, timeout=_BUILD_S_MAX)
+        # A test of another checkout may replace the shared program.
+        shutil.copy(installed.GO_DRIVER, program)
     return (str(program),)
 
 

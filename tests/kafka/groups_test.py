@@ -3,7 +3,7 @@
 import json
 import subprocess
 
-from harness import dev_cluster
+from harness import dev_cluster, rotation
 from harness.commands import ask, wait_for
 
 from kafka import clients, installed
@@ -88,8 +88,8 @@ class GroupsTest(KafkaTest):
         second.finish()
 
     def test_members_divide_the_partitions_and_take_over_at_the_commits(self):
-        for client in clients.MAIN:
-            for protocol in clients.PROTOCOLS:
+        for shift, client in enumerate(clients.MAIN):
+            for protocol in rotation.share(clients.PROTOCOLS, shift=shift):
                 with self.subTest(client=client, protocol=protocol):
                     self.check_two_members(client, protocol)
 
@@ -101,7 +101,7 @@ class GroupsTest(KafkaTest):
                 [(topic, number)] for number in range(len(members))])
 
     def test_a_static_member_returns_without_a_rebalance(self):
-        for client in clients.MAIN:
+        for client in rotation.share(clients.MAIN, shift=2):
             with self.subTest(client):
                 topic = self.create_topic(f'static-{client}', PARTITIONS)
                 # The first member is the leader of the group.
@@ -163,8 +163,8 @@ class GroupsTest(KafkaTest):
         members[-1].finish()
 
     def test_the_protocol_changes_in_both_directions_while_members_run(self):
-        for client in clients.MAIN:
-            for classic in ('eager', 'cooperative'):
+        for shift, classic in enumerate(('eager', 'cooperative')):
+            for client in rotation.share(clients.MAIN, shift=shift):
                 with self.subTest(client=client, classic=classic):
                     self.check_rolling_change(client, classic)
 

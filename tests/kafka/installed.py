@@ -23,8 +23,15 @@ PYTHON_SITE = _CLIENTS / 'kafka_python'
 GO_MODULES = _CLIENTS / 'kafka_go/modules'
 # Shared with tests/client/examples, which also compiles the standard library.
 GO_BUILD_CACHE = _CLIENTS / 'go/build'
+# The last build of the driver of these three.
+GO_DRIVER = _CLIENTS / 'kafka_go/driver'
 # kafkajs.
 NODE_MODULES = _CLIENTS / 'kafka_node/node_modules'
+
+# These flags make a JVM start faster. Most JVMs of the tests run for seconds.
+JVM_FLAGS = ('-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-XX:-UsePerfData',
+             '-XX:+UnlockDiagnosticVMOptions',
+             '-XX:-BytecodeVerificationRemote')
 
 
 def _path_file(language: str) -> pathlib.Path:

@@ -3,7 +3,7 @@
 import re
 import urllib.request
 
-from harness import dev_cluster
+from harness import dev_cluster, rotation
 from harness.commands import ask, run, wait_for
 
 from kafka import clients, installed
@@ -59,11 +59,11 @@ class RecordsTest(KafkaTest):
             if (topic, 0, int(batch['baseOffset'])) in places})
 
     def test_grpc_clients_read_what_each_client_writes_with_each_codec(self):
-        for client in clients.ALL:
+        for shift, client in enumerate(clients.ALL):
             with self.subTest(client):
                 topic = self.create_topic(f'from-{client}')
                 stored = {}
-                for codec in codecs_of(client):
+                for codec in rotation.share(codecs_of(client), shift=shift):
                     new = clients.produce(client, self.bootstrap,
                                           samples(topic), compression=codec)
                     self.assert_codec(codec, topic, new)

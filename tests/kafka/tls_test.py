@@ -5,7 +5,7 @@ import pathlib
 import signal
 import subprocess
 
-from harness import dev_cluster
+from harness import dev_cluster, rotation
 from harness.commands import run, wait_for
 
 from kafka import clients, installed
@@ -56,8 +56,8 @@ class TlsTest(KafkaTest):
                 ['barnabas-broker', '--config', node_file], stderr=log))
         cls.addClassCleanup(process.kill)
 
-    def check_both_ways(self, name, bootstrap, options):
-        for client in clients.MAIN:
+    def check_both_ways(self, name, libraries, bootstrap, options):
+        for client in libraries:
             with self.subTest(client):
                 topic = self.create_topic(f'{name}-{client}')
                 # The batches are larger than a TLS record and a socket buffer.
@@ -69,10 +69,11 @@ class TlsTest(KafkaTest):
                     client, bootstrap, topic, [topic], len(stored), **options))
 
     def test_clients_with_a_certificate_produce_and_consume(self):
-        self.check_both_ways('known', self.bootstrap, self.known)
+        self.check_both_ways('known', clients.MAIN, self.bootstrap, self.known)
 
     def test_clients_need_no_certificate_where_it_is_optional(self):
-        self.check_both_ways('anonymous', self.external, self.anonymous)
+        self.check_both_ways('anonymous', rotation.share(clients.MAIN),
+                             self.external, self.anonymous)
 
     def test_clients_without_a_required_certificate_learn_why_they_fail(self):
         topic = self.create_topic('refused')

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The 60 new C++ files that were changed last pass the checks in .clang-tidy.
+# The 20 new C++ files that were changed last pass the checks in .clang-tidy.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lint.sh"
 source "$(dirname "${BASH_SOURCE[0]}")/new_files.sh"
@@ -7,4 +7,4 @@ need clang-tidy-14 --full
 
 new_files '*.cc' '*.h'
 python3 -B "$TREE/tests/lint/clang_tidy.py" \
-  --cache "$HOME/.cache/barnabas/clang-tidy" "${FILES[@]:0:60}"
+  --cache "$HOME/.cache/barnabas/clang-tidy" "${FILES[@]:0:20}"

@@ -8,6 +8,7 @@ import time
 import unittest
 
 import sources
+from harness import rotation
 from harness.commands import PATIENCE_S, wait_for
 from mirrors import Mirror
 from sides import Load, Side, TopicPartition, numbered, send
@@ -17,6 +18,9 @@ PARTITIONS = 6
 REFUSED = 'TOPIC_AUTHORIZATION_FAILED'
 
 
+@rotation.one_of('test_a_runner_takes_over_from_a_killed_and_a_paused_one',
+                 'test_the_copy_continues_without_a_leader_of_either_side',
+                 'test_an_unclean_election_stops_the_topics')
 class FaultsTest(unittest.TestCase):
 
     @classmethod

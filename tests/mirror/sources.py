@@ -261,8 +261,8 @@ class Kafka(Source):
     def java(self, *words):
         """Returns the command that runs a class of this version."""
         return ['env', f'PATH={installed.search_path("java")}', 'java',
-                '-Xmx384m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC',
-                '-XX:-UsePerfData', f'-Djava.io.tmpdir={self.folder}',
+                '-Xmx384m', *installed.JVM_FLAGS,
+                f'-Djava.io.tmpdir={self.folder}',
                 '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn',
                 '-cp', f'{_JARS / self.kind}/*', *map(str, words)]
 

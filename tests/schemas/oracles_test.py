@@ -16,6 +16,7 @@ import sys
 import unittest
 from unittest import mock
 
+from harness import rotation
 from harness.seed import SEED
 
 sys.path[:0] = [os.path.expanduser('~/.cache/barnabas/clients/' + folder)
@@ -34,6 +35,9 @@ from google.protobuf import (  # noqa: E402
 
 DRIVER = sys.argv.pop(1)
 CHECKER = avro.compatibility.ReaderWriterCompatibilityChecker
+# One in this many random pairs is compared, unless all cases run.
+TURNS = 4
+CHANGED_MIN = 100 if rotation.ALL_CASES else 10
 PRIMITIVES = 'null boolean int long float double bytes string'.split()
 LOGICAL = [
     {'type': 'int', 'logicalType': 'date'},
@@ -62,7 +66,7 @@ class Choices:
 
 
 def pairs(make, count):
-    for number in range(count):
+    for number in rotation.share(range(count), TURNS):
         seed = f'{SEED}_{number}'
         yield make(Choices(seed, 0.12)), make(Choices(seed))
 
@@ -294,7 +298,7 @@ class OraclesTest(unittest.TestCase):
                 changed += 1
                 self.assertEqual([], list(itertools.filterfalse(
                     reads, filter(writes, values))), (reader, writer))
-        self.assertGreater(changed, 100)
+        self.assertGreater(changed, CHANGED_MIN)
 
     def test_a_compatible_protobuf_schema_reads_as_the_library_does(self):
         changed = 0
@@ -311,7 +315,7 @@ class OraclesTest(unittest.TestCase):
             self.assertEqual(expected, json_format.Parse(decoded, read()))
             self.assertEqual(expected, read.FromString(bytes.fromhex(
                 self.ask('protobuf', reader, encode=decoded))))
-        self.assertGreater(changed, 100)
+        self.assertGreater(changed, CHANGED_MIN)
 
 
 if __name__ == '__main__':

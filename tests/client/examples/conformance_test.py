@@ -17,6 +17,7 @@ import unittest
 import barnabas
 import live_cluster
 from balancer import Balancer
+from harness import rotation
 from harness.commands import run, wait_for
 from live_cluster import PATIENCE_S, Program
 from toolchain import Toolchain, skip_if_missing
@@ -63,6 +64,11 @@ def split_output(lines):
     return found
 
 
+# With every seed, each of these scenarios runs in at least one language.
+@rotation.one_of('test_nothing_is_lost_doubled_or_reordered_while_brokers_die',
+                 'test_transactions_take_effect_once_while_processes_die',
+                 'test_workers_share_a_partition_while_its_leader_dies',
+                 shift=list(CHECKS).index(LANGUAGE))
 class ConformanceTest(unittest.TestCase):
 
     @classmethod

@@ -49,7 +49,8 @@ class Toolchain:
                     'GOFLAGS': '-trimpath -buildvcs=false '
                                '"-gcflags=all=-N -l -dwarf=false"'}
         if language == 'java':
-            return {'JAVA_TOOL_OPTIONS': '-XX:TieredStopAtLevel=1'}
+            return {'JAVA_TOOL_OPTIONS':
+                    '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC'}
         if language == 'rust':
             home = TEMPORARY / 'cargo'
             home.mkdir()

@@ -13,7 +13,9 @@ export CLIENTS=$HOME/.cache/barnabas/clients
 # the source tree.
 folder=$(realpath --no-symlinks "$(dirname "$2")")
 export PYTHONPATH=$folder:$PWD/client/python:$PWD/tests/client/python:$PWD/tests
-export PYTHONDONTWRITEBYTECODE=1
+# Under Bazel, bytecode goes into the runfiles, so that only the first process of
+# a test compiles the package. By hand, it would go into the source tree.
+[ -n "${TEST_SRCDIR:-}" ] || export PYTHONDONTWRITEBYTECODE=1
 # The tests fork only to start programs.
 export GRPC_ENABLE_FORK_SUPPORT=0
 if [ "$1" = debian ]; then

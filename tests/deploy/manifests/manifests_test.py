@@ -14,6 +14,7 @@ import unittest
 import programs
 import references
 import schemas
+from harness import rotation
 from mistakes import MISTAKES
 from rendering import Mistake, Overlay, has_kubectl
 
@@ -43,7 +44,7 @@ class ManifestsTest(unittest.TestCase):
                 self.check(path.parent)
 
     def test_mistakes_are_refused(self):
-        for name, edit in MISTAKES.items():
+        for name, edit in rotation.share(MISTAKES.items(), turns=6):
             with self.subTest(name), tempfile.TemporaryDirectory() as folder:
                 copy = shutil.copytree(MANIFESTS, pathlib.Path(folder, 'copy'))
                 text = (copy / edit.path).read_text()

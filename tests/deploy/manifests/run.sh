@@ -9,6 +9,7 @@ export PATH=$PATH:/usr/sbin:/sbin
   echo "$PYTHONPATH is missing; run tools/setup --full" >&2
   exit 1
 }
+PYTHONPATH+=:$here/../..
 test=(/usr/bin/python3 -B "$here/manifests_test.py" "$@")
 isolate=(unshare --net --uts)
 [ "$(id -u)" -eq 0 ] || isolate+=(--map-root-user)
