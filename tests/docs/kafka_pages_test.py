@@ -19,7 +19,6 @@ from kafka import installed
 sys.path.append(str(installed.PYTHON_SITE))
 import confluent_kafka  # noqa: E402
 
-README = Path('README.md').read_text('utf-8')
 PAGE = Path('docs/kafka-clients.md').read_text('utf-8')
 MOVING = Path('docs/mirrormaker.md').read_text('utf-8')
 LIST_TOPICS = Path('tests/docs/ListTopics.java').absolute()
@@ -101,18 +100,18 @@ class KafkaPagesTest(unittest.TestCase):
             self.assertEqual(lines('no/topic'),
                              [f'{address} could not be read'])
 
-    def test_the_program_of_the_readme_prints_records(self):
+    def test_the_java_program_of_the_page_prints_records(self):
         jars = [installed.clients_jar(), *installed.JARS.glob('slf4j-api-*')]
         printed = Path('printed')
-        with dev_cluster.running('--data readme'), printed.open('w') as file:
-            run('barnabas topic create orders -p 3')
-            run('barnabas produce orders -K :', feed='ann:tea\nbob:milk\n')
-            Path('Audit.java').write_text(block(README, 'java').replace(
+        with dev_cluster.running('--data audit'), printed.open('w') as file:
+            run('barnabas topic create groceries -p 3')
+            run('barnabas produce groceries -K :', feed='ann:tea\nbob:milk\n')
+            Path('Audit.java').write_text(block(PAGE, 'java').replace(
                 '127.0.0.1:9092', dev_cluster.kafka_bootstrap()))
             program = subprocess.Popen(java(jars, 'Audit.java'), stdout=file)
             self.addCleanup(program.wait)
             self.addCleanup(program.kill)
-            wait_for('both records', lambda: ['ann=tea', 'bob=milk'] == sorted(
+            wait_for('both records', lambda: ['milk', 'tea'] == sorted(
                 printed.read_text().split()), 120)
 
     def test_java_connects_with_the_tls_settings_of_the_page(self):

@@ -64,7 +64,7 @@ class InstallTest(unittest.TestCase):
     def test_from_checkout_git_url_and_wheel(self):
         lines = code_blocks(GUIDE, 'sh')[0].splitlines()
         self.assertEqual(3, len(lines))
-        self.assertIn(lines[0], pathlib.Path('README.md').read_text('utf-8'))
+        self.assertEqual('pip install ./client/python', lines[0])
         run(USE)
         for name, line in zip(('git', 'wheel'), lines[1:], strict=True):
             # The new environment borrows pip, which takes long to install.

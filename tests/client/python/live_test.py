@@ -406,22 +406,25 @@ class LiveTest(unittest.TestCase):
                 use(client)
         self.assertLess(time.monotonic() - began, 50)
 
-    def test_the_readme_consumer_survives_the_kill_of_its_broker(self):
-        self.admin.create_topic('orders', 3)
-        self.addCleanup(self.delete_everywhere, 'orders')
-        self.admin.reset_offsets('billing', 'orders', to='start')
+    def test_the_documented_consumer_survives_the_kill_of_its_broker(self):
+        self.admin.create_topic('letters', 3)
+        self.addCleanup(self.delete_everywhere, 'letters')
+        self.admin.reset_offsets('postage', 'letters', to='start')
         # The only address that the program has is also its coordinator.
-        broker = self.admin.describe_group('billing').coordinator
-        [program] = programs_of('README.md', BROKERS[broker])
+        broker = self.admin.describe_group('postage').coordinator
+        [program] = [
+            words for words in
+            programs_of('docs/python-reading.md', BROKERS[broker])
+            if "group='postage'" in words[-1]]
         expected = []
         with (live_cluster.Program(program) as consumer,
               barnabas.Producer(self.address) as producer):
             for number in range(3000):
-                producer.send('orders', str(number), partition=number % 3)
+                producer.send('letters', str(number), partition=number % 3)
                 expected.append(f"{number % 3} {number // 3} b'{number}'")
                 if number == 999:
                     wait_for('commits', lambda: 1000 == sum(
-                        self.admin.get_offsets('billing').values()), PATIENCE_S)
+                        self.admin.get_offsets('postage').values()), PATIENCE_S)
                 elif number == 1999:
                     producer.flush()
                     self.fail_broker(broker)

@@ -21,14 +21,15 @@ class ClientsTest(unittest.TestCase):
 
     def test_python_in_a_fresh_environment(self):
         server = self.server
-        server.shell('cat > billing.py', code_blocks('README.md', 'Python')[0])
+        server.shell('cat > postage.py',
+                     code_blocks('docs/python-reading.md', 'A service')[0])
         server.shell('''
             python3 -m venv --without-pip fresh
             python3 -m pip --python fresh/bin/python install --no-compile \\
               --no-index --find-links wheels barnabas-*.whl
-            barnabas topic create orders -p 1
-            echo book | barnabas produce orders
-            fresh/bin/python billing.py &> printed < /dev/null &''')
+            barnabas topic create letters -p 1
+            echo book | barnabas produce letters
+            fresh/bin/python postage.py &> printed < /dev/null &''')
         server.wait_for('''cat printed; grep -x "0 0 b'book'" printed''')
 
     def test_cpp_with_pkg_config_alone(self):
