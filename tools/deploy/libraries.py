@@ -62,12 +62,19 @@ def shared_libraries(programs: Iterable[Path], *optional: str) -> list[Path]:
 
 
 def owners(libraries: Iterable[Path]) -> set[str]:
+    # dpkg compares each pattern with all files, so one pattern is much faster.
+    listing = run('dpkg-query', '--search', f'*/{MULTIARCH}/*')
     # dpkg knows some libraries below /lib and others below /usr/lib.
-    patterns = ['*' + str(path.resolve()).removeprefix('/usr')
-                for path in libraries]
-    root = re.escape(os.environ['SYSROOT'])
-    return set(re.findall(rf'^(\S+): {root}/(?:usr/)?lib',
-                          run('dpkg-query', '--search', *patterns), re.M))
+    known = {path.removeprefix('/usr'): package for package, path in
+             re.findall(r'^(\S+): (/.*)', listing, re.M)}
+    packages = set()
+    for library in libraries:
+        path = str(library.resolve()).removeprefix('/usr')
+        if path not in known:
+            sys.exit(f'error: no package owns {library}. The libraries must '
+                     'come from installed Debian packages.')
+        packages.add(known[path])
+    return packages
 
 
 def static_packages() -> set[str]:

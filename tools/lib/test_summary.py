@@ -13,8 +13,8 @@ built. A shell test counts as one case. With --expected-skips, a skipped case
 fails unless a regular expression in FILE matches its line. The exit code is 1
 if anything failed or nothing ran.
 
---table writes the time of each target to FILE. --failed names a stage that ended
-with an error; it counts as a failed case unless a case of its own run has
+--table writes the times of each target to FILE. --failed names a stage that
+ended with an error; it counts as a failed case unless a case of its own run has
 failed. The name of that run's file is the name of the stage up to a comma.
 --remark prints TEXT before the last line.
 
