@@ -30,7 +30,7 @@ namespace barnabas::broker {
 using CoordinatorCall = internal::v1::QueueCoordinatorCall;
 using CoordinatorAnswer = internal::v1::QueueCoordinatorAnswer;
 using CoordinatorDone = std::function<void(absl::StatusOr<CoordinatorAnswer>)>;
-using LeaderCall = internal::v1::QueueLeaderCall;
+using QueueLeaderCall = internal::v1::QueueLeaderCall;
 using LeaderAnswer = internal::v1::QueueLeaderAnswer;
 using LeaderDone = std::function<void(absl::StatusOr<LeaderAnswer>)>;
 

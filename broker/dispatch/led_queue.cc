@@ -111,7 +111,7 @@ void LedQueue::WithPartition(const TopicPartition& key,
   });
 }
 
-void LedQueue::Serve(const LeaderCall& call, LeaderDone done) {
+void LedQueue::Serve(const QueueLeaderCall& call, LeaderDone done) {
   if (call.places().empty()) return done(MalformedPeerMessage());
   if (call.has_take() || call.has_await_ms()) {
     Demand demand{.queue_id = call.queue_id()};
@@ -142,7 +142,8 @@ void LedQueue::Serve(const LeaderCall& call, LeaderDone done) {
       done);
 }
 
-void LedQueue::Take(const LeaderCall& call, Demand demand, LeaderDone done) {
+void LedQueue::Take(const QueueLeaderCall& call, Demand demand,
+                    LeaderDone done) {
   const v1::ReceiveRequest& request = call.take().request();
   const BrokerContext& broker = context_->broker();
   QueueReader::Room room{request.records_max(), request.bytes_max()};

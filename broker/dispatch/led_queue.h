@@ -37,7 +37,7 @@ class LedQueue : public std::enable_shared_from_this<LedQueue> {
   void Start();
 
   // See QueueDispatcher.
-  void Serve(const LeaderCall& call, LeaderDone done);
+  void Serve(const QueueLeaderCall& call, LeaderDone done);
   void Acquire(BatchRequest request, std::function<void(AcquiredBatches)> done);
   void Acknowledge(queue::SessionId session, const TopicPartition& partition,
                    std::vector<Acknowledgement> ranges,
@@ -83,7 +83,7 @@ class LedQueue : public std::enable_shared_from_this<LedQueue> {
   void WithPartition(const TopicPartition& key,
                      std::function<void(LedPartition&)> work,
                      LedPartition::Done fail);
-  void Take(const LeaderCall& call, Demand demand, LeaderDone done);
+  void Take(const QueueLeaderCall& call, Demand demand, LeaderDone done);
 
   void Add(Demand demand);
   // Returns whether the call has ended. Otherwise its timer is set.

@@ -181,7 +181,7 @@ absl::StatusOr<bool> RequeueRecord(LedPartition& led, Offset offset,
   return false;
 }
 
-absl::Status ApplyPartitionCall(LedPartition& led, const LeaderCall& call,
+absl::Status ApplyPartitionCall(LedPartition& led, const QueueLeaderCall& call,
                                 LeaderAnswer* answer) {
   RETURN_IF_ERROR(led.CheckRoom());
   if (call.has_settle())
@@ -214,7 +214,7 @@ absl::Status ApplyPartitionCall(LedPartition& led, const LeaderCall& call,
 
 }  // namespace
 
-void ServePartitionCall(LedPartition& led, const LeaderCall& call,
+void ServePartitionCall(LedPartition& led, const QueueLeaderCall& call,
                         LeaderDone done) {
   LeaderAnswer answer;
   const absl::Status applied = ApplyPartitionCall(led, call, &answer);

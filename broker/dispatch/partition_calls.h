@@ -14,7 +14,7 @@
 namespace barnabas::broker {
 
 // For `settle`, `describe_records`, `reset` and `requeue`.
-void ServePartitionCall(LedPartition& led, const LeaderCall& call,
+void ServePartitionCall(LedPartition& led, const QueueLeaderCall& call,
                         LeaderDone done);
 
 // See QueueDispatcher::Acknowledge.

@@ -33,13 +33,13 @@ std::shared_ptr<LedQueue> QueueDispatcher::Use(const std::string& queue) {
   return led;
 }
 
-void QueueDispatcher::Serve(const LeaderCall& call, LeaderDone done) {
+void QueueDispatcher::Serve(const QueueLeaderCall& call, LeaderDone done) {
   Use(call.queue())->Serve(call, std::move(done));
 }
 
 void QueueDispatcher::ServeLeaderCall(const std::string& body,
                                       SubjectDone done) {
-  LeaderCall call;
+  QueueLeaderCall call;
   if (!call.ParseFromString(body)) return done(MalformedPeerMessage());
   env::EventLoop* const loop = context_.LoopOf(call.queue());
   loop->PostAlways([this, call = std::move(call), done = std::move(done)] {

@@ -45,7 +45,7 @@ class QueueDispatcher {
   DispatchContext& context() { return context_; }
 
   // Call it on context().LoopOf(call.queue()). `done` may run at once.
-  void Serve(const LeaderCall& call, LeaderDone done);
+  void Serve(const QueueLeaderCall& call, LeaderDone done);
 
   // OVERLOADED at kShareSessionsMax. Close each session that was opened.
   absl::StatusOr<queue::SessionId> OpenSession();

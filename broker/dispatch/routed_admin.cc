@@ -34,8 +34,8 @@ RoutedQueue::Topics TopicsOf(const internal::v1::QueueValue& value) {
   return names;
 }
 
-LeaderCall CallFor(const image::TopicState& topic, int32_t partition) {
-  LeaderCall call;
+QueueLeaderCall CallFor(const image::TopicState& topic, int32_t partition) {
+  QueueLeaderCall call;
   *call.add_places() = PlaceOf({topic.id, PartitionIndex(partition)});
   return call;
 }
@@ -104,7 +104,7 @@ absl::Status DescribeFound(const std::shared_ptr<DescribeCall>& call,
                            const CoordinatorAnswer& found) {
   const image::ClusterImage image = ImageOf(*call->queue);
   DescribeSettings(image, call->caller, found, call.get());
-  std::vector<LeaderCall> calls;
+  std::vector<QueueLeaderCall> calls;
   for (const std::string& name : call->response.queue().topics()) {
     const image::TopicState* const topic = image.FindTopic(name);
     for (int32_t i = 0; topic != nullptr && i < std::ssize(topic->partitions);
@@ -140,11 +140,11 @@ absl::Status DescribeFound(const std::shared_ptr<DescribeCall>& call,
 }
 
 // Adds an entry to the response for each call that it returns.
-absl::StatusOr<std::vector<LeaderCall>> PlanReset(
+absl::StatusOr<std::vector<QueueLeaderCall>> PlanReset(
     const internal::v1::QueueValue& value, ResetCall* call) {
   const v1::ResetQueueRequest& request = call->request;
   const image::ClusterImage image = ImageOf(*call->queue);
-  std::vector<LeaderCall> calls;
+  std::vector<QueueLeaderCall> calls;
   for (const std::string& name : request.topic().empty()
                                      ? TopicsOf(value)
                                      : RoutedQueue::Topics{request.topic()}) {
@@ -168,7 +168,7 @@ absl::StatusOr<std::vector<LeaderCall>> PlanReset(
                              *topic, partition)
             .status();
       }
-      LeaderCall& each = calls.emplace_back(CallFor(*topic, partition));
+      QueueLeaderCall& each = calls.emplace_back(CallFor(*topic, partition));
       *each.mutable_reset()->mutable_position() = request.position();
       each.mutable_reset()->set_dry_run(request.dry_run());
       v1::QueueReset& entry = *call->response.add_partitions();
@@ -181,7 +181,7 @@ absl::StatusOr<std::vector<LeaderCall>> PlanReset(
 
 absl::Status ResetFound(const std::shared_ptr<ResetCall>& call,
                         const CoordinatorAnswer& found) {
-  ASSIGN_OR_RETURN(std::vector<LeaderCall> calls,
+  ASSIGN_OR_RETURN(std::vector<QueueLeaderCall> calls,
                    PlanReset(found.value(), call.get()));
   const auto all = std::make_shared<Countdown>([call] { call->Succeed(); });
   for (int i = 0; i < std::ssize(calls); ++i) {
@@ -215,7 +215,7 @@ absl::Status RequeueFound(const std::shared_ptr<RequeueCall>& call,
                          request.partition())
         .status();
   }
-  LeaderCall requeue = CallFor(*topic, request.partition());
+  QueueLeaderCall requeue = CallFor(*topic, request.partition());
   *requeue.mutable_requeue()->mutable_offsets() = request.offsets();
   requeue.mutable_requeue()->set_dry_run(request.dry_run());
   call->queue->CallLeader(std::move(requeue), call->deadline, /*once=*/false,
@@ -283,7 +283,7 @@ void ForgetProgress(const std::shared_ptr<RoutedQueue>& queue,
   const auto all = std::make_shared<Countdown>(std::move(done));
   for (const auto& [leader, partitions] : LeadersOf(ImageOf(*queue), topics)) {
     if (leader == kNoBroker) continue;
-    LeaderCall call;
+    QueueLeaderCall call;
     call.set_forget(true);
     for (const TopicPartition& partition : partitions)
       *call.add_places() = PlaceOf(partition);

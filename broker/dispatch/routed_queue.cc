@@ -85,11 +85,11 @@ void RoutedQueue::CallCoordinator(CoordinatorCall call, absl::Duration deadline,
       });
 }
 
-void RoutedQueue::CallLeader(LeaderCall call, absl::Duration deadline,
+void RoutedQueue::CallLeader(QueueLeaderCall call, absl::Duration deadline,
                              bool once, LeaderDone done) {
   call.set_queue(name_);
   const TopicPartition target = PartitionOf(call.places(0));
-  const auto shared = std::make_shared<const LeaderCall>(std::move(call));
+  const auto shared = std::make_shared<const QueueLeaderCall>(std::move(call));
   const auto send = [context = &context(), loop = loop_, shared, target,
                      deadline, once](LeaderDone answered) {
     SubjectCall envelope =
@@ -146,7 +146,7 @@ void RoutedQueue::Watch(const Topics& topics) {
                    [report] { report(false); });
       continue;
     }
-    LeaderCall call;
+    QueueLeaderCall call;
     if (value_ != nullptr) call.set_queue_id(value_->id());
     for (const TopicPartition& partition : each.second)
       *call.add_places() = PlaceOf(partition);

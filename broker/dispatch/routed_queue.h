@@ -58,7 +58,7 @@ class RoutedQueue : public std::enable_shared_from_this<RoutedQueue> {
   // Takes `call` to the leader of its first place, and sets its name. Unless
   // `once` is set, it is repeated while the leader changes. `done` never runs
   // within this method.
-  void CallLeader(LeaderCall call, absl::Duration deadline, bool once,
+  void CallLeader(QueueLeaderCall call, absl::Duration deadline, bool once,
                   LeaderDone done);
 
   // Numbers the calls in the order of their arrival.

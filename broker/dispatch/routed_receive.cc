@@ -186,7 +186,7 @@ void RoutedReceive::AskNext() {
   if (unasked_.empty()) return EndPass();
   std::vector<TopicPartition> asked = std::move(unasked_.back());
   unasked_.pop_back();
-  LeaderCall call;
+  QueueLeaderCall call;
   call.set_queue_id(queue_id_);
   for (const TopicPartition& partition : asked)
     *call.add_places() = PlaceOf(partition);
@@ -298,7 +298,7 @@ void RoutedReceive::EndPass() {
 
 void RoutedReceive::Return(const TopicPartition& partition,
                            const LeaderAnswer& answer) {
-  LeaderCall call;
+  QueueLeaderCall call;
   *call.add_places() = PlaceOf(partition);
   for (const int64_t offset : answer.offsets()) {
     auto& range = *call.mutable_settle()->add_ranges();

@@ -21,7 +21,7 @@ using Tokens = std::vector<absl::StatusOr<LeaseToken>>;
 // The settlements for one partition.
 struct SettlePart {
   absl::Status allowed;
-  LeaderCall call;
+  QueueLeaderCall call;
   // Their positions in the request.
   std::vector<int> indexes;
   int64_t records = 0;

@@ -14,17 +14,17 @@
 namespace barnabas::client {
 namespace {
 
-constexpr char kMethod[] = "/barnabas.v1.Consumer/FetchStream";
+constexpr char kFetchMethod[] = "/barnabas.v1.Consumer/FetchStream";
 // After this time without Ready, the stream is closed.
-constexpr absl::Duration kReadyTimeout = absl::Seconds(10);
+constexpr absl::Duration kFetchReadyTimeout = absl::Seconds(10);
 // After this many missing heartbeats, the broker counts as failed.
-constexpr int kHeartbeatsMissed = 3;
+constexpr int kFetchHeartbeatsMissed = 3;
 // A heartbeat is overdue after this time beyond its interval.
 constexpr absl::Duration kHeartbeatDelay = absl::Seconds(1);
 // After this time without Ready, the link is silent.
 constexpr absl::Duration kReadyExpected = absl::Milliseconds(1500);
 // Interval for checking deadlines before the heartbeat interval is known.
-constexpr absl::Duration kWatchGap = absl::Seconds(1);
+constexpr absl::Duration kFetchWatchGap = absl::Seconds(1);
 // Credit is returned in portions of 1/8 of the total.
 constexpr int64_t kCreditSteps = 8;
 
@@ -97,7 +97,7 @@ void FetchLink::Start() {
   failure_ = absl::OkStatus();
   heartbeat_ = absl::InfiniteDuration();
   last_heard_ = Now();
-  stream_ = rpc::ByteStream::Open(*deps_->channels, endpoint_, kMethod,
+  stream_ = rpc::ByteStream::Open(*deps_->channels, endpoint_, kFetchMethod,
                                   deps_->loop, this, routes_);
   v1::FetchStreamRequest request;
   v1::FetchOpen* open = request.mutable_open();
@@ -190,7 +190,7 @@ void FetchLink::OnClosed(const absl::Status& status) {
 
 void FetchLink::ArmWatch() {
   deps_->loop->Cancel(timer_);
-  timer_ = deps_->loop->After(std::min(kWatchGap, heartbeat_), [this] {
+  timer_ = deps_->loop->After(std::min(kFetchWatchGap, heartbeat_), [this] {
     timer_ = 0;
     Watch();
   });
@@ -210,8 +210,8 @@ void FetchLink::Watch() {
     failures_ = 0;
   }
   const absl::Duration patience = state_ == State::kOpening
-                                      ? kReadyTimeout
-                                      : kHeartbeatsMissed * heartbeat_;
+                                      ? kFetchReadyTimeout
+                                      : kFetchHeartbeatsMissed * heartbeat_;
   if (now - last_heard_ > patience) {
     GiveUp(MakeError(ErrorCode::kSessionExpired,
                      absl::StrCat("broker ", endpoint_, " was silent for ",

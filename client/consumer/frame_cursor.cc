@@ -22,7 +22,7 @@ absl::Status CutShort(int64_t position, size_t left) {
       OffsetRange{Offset(position), Offset(position + 1)});
 }
 
-size_t BytesOf(const record::RecordView& record) {
+size_t FetchedBytesOf(const record::RecordView& record) {
   size_t bytes =
       record.key.value_or("").size() + record.value.value_or("").size();
   for (const record::HeaderView& header : record.headers) {
@@ -97,7 +97,7 @@ absl::Status FrameCursor::ReadBatch(int64_t records_max, int64_t* position,
   }
   if (batch_->header.codec() != record::Codec::kNone) {
     for (size_t i = before; i < records.size(); ++i) {
-      chunk->inflated_bytes += BytesOf(records[i]);
+      chunk->inflated_bytes += FetchedBytesOf(records[i]);
     }
   }
   RETURN_IF_ERROR(more.status());

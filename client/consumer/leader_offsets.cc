@@ -11,7 +11,7 @@
 namespace barnabas::client {
 namespace {
 
-constexpr absl::Duration kCallTimeout = absl::Seconds(3);
+constexpr absl::Duration kOffsetsTimeout = absl::Seconds(3);
 
 }  // namespace
 
@@ -48,7 +48,7 @@ void LeaderOffsets::AskLeader(const std::string& endpoint,
   auto stub =
       std::make_shared<v1::Consumer::Stub>(deps_.channels->Get(endpoint));
   rpc::CallUnary<v1::ListOffsetsResponse>(
-      {kCallTimeout, /*wait_for_ready=*/false,
+      {kOffsetsTimeout, /*wait_for_ready=*/false,
        deps_.channels->HeaderFor(endpoint)},
       std::move(request),
       [stub](auto... arguments) { stub->async()->ListOffsets(arguments...); },

@@ -26,10 +26,10 @@ namespace {
 // How long the destructor waits for the coordinator.
 constexpr absl::Duration kLeavePatience = absl::Seconds(2);
 // After this time, Committed asks another broker.
-constexpr absl::Duration kAttemptTimeout = absl::Seconds(5);
+constexpr absl::Duration kGroupAttemptTimeout = absl::Seconds(5);
 constexpr char kClosedReason[] = "the consumer was closed";
 
-absl::Status Closed() {
+absl::Status GroupConsumerClosed() {
   return MakeError(ErrorCode::kInvalidRequest, "the consumer is closed",
                    "make another one");
 }
@@ -60,11 +60,11 @@ class BlockingGroupConsumer final : public GroupConsumer {
   }
 
   absl::Status Commit() override {
-    return IsClosed() ? Closed() : Commit(reader_->Uncommitted());
+    return IsClosed() ? GroupConsumerClosed() : Commit(reader_->Uncommitted());
   }
   absl::Status Commit(std::vector<CommitOffset> offsets) override;
   absl::Status CommitAsync(CommitCallback done) override {
-    if (IsClosed()) return Closed();
+    if (IsClosed()) return GroupConsumerClosed();
     return CommitAsync(reader_->Uncommitted(), std::move(done));
   }
   absl::Status CommitAsync(std::vector<CommitOffset> offsets,
@@ -74,20 +74,25 @@ class BlockingGroupConsumer final : public GroupConsumer {
 
   absl::StatusOr<v1::AddOffsetsRequest> Offsets() override;
   absl::Status Seek(const ConsumerPartition& partition, StartAt to) override {
-    return IsClosed() ? Closed() : reader_->consumer().Seek(partition, to);
+    return IsClosed() ? GroupConsumerClosed()
+                      : reader_->consumer().Seek(partition, to);
   }
   absl::Status Pause(const ConsumerPartition& partition) override {
-    return IsClosed() ? Closed() : reader_->consumer().Pause(partition);
+    return IsClosed() ? GroupConsumerClosed()
+                      : reader_->consumer().Pause(partition);
   }
   absl::Status Resume(const ConsumerPartition& partition) override {
-    return IsClosed() ? Closed() : reader_->consumer().Resume(partition);
+    return IsClosed() ? GroupConsumerClosed()
+                      : reader_->consumer().Resume(partition);
   }
   absl::StatusOr<int64_t> Position(
       const ConsumerPartition& partition) override {
-    return IsClosed() ? Closed() : reader_->consumer().Position(partition);
+    return IsClosed() ? GroupConsumerClosed()
+                      : reader_->consumer().Position(partition);
   }
   absl::Status SkipCorrupt(const ConsumerPartition& partition) override {
-    return IsClosed() ? Closed() : reader_->consumer().SkipCorrupt(partition);
+    return IsClosed() ? GroupConsumerClosed()
+                      : reader_->consumer().SkipCorrupt(partition);
   }
   std::vector<ConsumerPartition> Assignment() const override {
     if (IsClosed()) return {};
@@ -181,7 +186,7 @@ bool BlockingGroupConsumer::WaitUntil(absl::Duration until) {
 
 absl::Status BlockingGroupConsumer::Subscribe(
     const std::vector<std::string>& topics, const std::string& pattern) {
-  if (IsClosed()) return Closed();
+  if (IsClosed()) return GroupConsumerClosed();
   RETURN_IF_ERROR(reader_->Subscribe(topics, pattern));
   subscribed_ = true;
   return absl::OkStatus();
@@ -189,7 +194,7 @@ absl::Status BlockingGroupConsumer::Subscribe(
 
 absl::StatusOr<PollOutcome> BlockingGroupConsumer::Poll(absl::Duration timeout,
                                                         int64_t records_max) {
-  if (IsClosed()) return Closed();
+  if (IsClosed()) return GroupConsumerClosed();
   if (callbacks_running_ > 0) return CalledByCallback();
   if (!subscribed_) return reader_->membership()->status();
   const absl::Duration until = clock_.Monotonic() + timeout;
@@ -280,14 +285,14 @@ void BlockingGroupConsumer::AutoCommit() {
 
 absl::Status BlockingGroupConsumer::CommitAsync(
     std::vector<CommitOffset> offsets, CommitCallback done) {
-  if (IsClosed()) return Closed();
+  if (IsClosed()) return GroupConsumerClosed();
   ASSIGN_OR_RETURN(const uint64_t number, reader_->Commit(std::move(offsets)));
   if (done != nullptr) commit_callbacks_[number] = std::move(done);
   return absl::OkStatus();
 }
 
 absl::Status BlockingGroupConsumer::Commit(std::vector<CommitOffset> offsets) {
-  if (IsClosed()) return Closed();
+  if (IsClosed()) return GroupConsumerClosed();
   ReportCommits();
   // The callback outlives this call after a timeout.
   const auto result = std::make_shared<std::optional<absl::Status>>();
@@ -316,7 +321,7 @@ absl::Status BlockingGroupConsumer::Unanswered(absl::Duration timeout) const {
 }
 
 absl::StatusOr<v1::AddOffsetsRequest> BlockingGroupConsumer::Offsets() {
-  if (IsClosed()) return Closed();
+  if (IsClosed()) return GroupConsumerClosed();
   if (options_.auto_commit) {
     return MakeError(
         ErrorCode::kInvalidRequest,
@@ -340,7 +345,7 @@ absl::StatusOr<v1::AddOffsetsRequest> BlockingGroupConsumer::Offsets() {
 
 absl::StatusOr<std::optional<CommitOffset>> BlockingGroupConsumer::Committed(
     const ConsumerPartition& partition) {
-  if (IsClosed()) return Closed();
+  if (IsClosed()) return GroupConsumerClosed();
   v1::GetOffsetsRequest request;
   request.set_group(options_.group);
   request.set_require_stable(true);
@@ -356,7 +361,7 @@ absl::StatusOr<std::optional<CommitOffset>> BlockingGroupConsumer::Committed(
     });
     v1::Groups::Stub stub(channels_->Get(endpoint));
     const auto response = rpc::CallAndWait<v1::GetOffsetsResponse>(
-        {.timeout = std::min(kAttemptTimeout, until - clock_.Monotonic()),
+        {.timeout = std::min(kGroupAttemptTimeout, until - clock_.Monotonic()),
          .header = channels_->HeaderFor(endpoint)},
         request,
         [&stub](auto&&... arguments) { return stub.GetOffsets(arguments...); });
@@ -381,7 +386,7 @@ absl::StatusOr<std::optional<CommitOffset>> BlockingGroupConsumer::Committed(
 }
 
 GroupConsumer::Facts BlockingGroupConsumer::facts() const {
-  if (IsClosed()) return {.joined = Closed()};
+  if (IsClosed()) return {.joined = GroupConsumerClosed()};
   const GroupLink::Locked member = reader_->membership();
   return {member->status(), member->member_id(), member->member_epoch(),
           member->coordinator_id()};

@@ -43,7 +43,7 @@ absl::Status DamagedLog(Offset offset, const std::string& what) {
       "it");
 }
 
-absl::StatusOr<QuorumEntry> EntryOf(const record::BatchView& batch) {
+absl::StatusOr<QuorumEntry> EntryOfBatch(const record::BatchView& batch) {
   record::RecordReader reader;
   RETURN_IF_ERROR(reader.Open(batch, /*check_crc=*/true));
   record::RecordView view;
@@ -107,7 +107,7 @@ absl::StatusOr<std::vector<QuorumEntry>> DurableLog::Read(
     ASSIGN_OR_RETURN(const std::optional<record::BatchView> batch,
                      batches.Next());
     if (!batch.has_value()) return entries;
-    ASSIGN_OR_RETURN(QuorumEntry entry, EntryOf(*batch));
+    ASSIGN_OR_RETURN(QuorumEntry entry, EntryOfBatch(*batch));
     if (entry.offset < from) continue;
     if (entry.offset != from.Plus(static_cast<int64_t>(entries.size()))) {
       return DamagedLog(batch->header.base_offset,

@@ -401,7 +401,7 @@ TEST_F(BadInput, UnusableDirectoriesAreNamed) {
   const std::string nowhere = folder + "/nowhere";
   EXPECT_NE(EndOn(nowhere, *cluster_, 1).find("barnabas storage format"),
             std::string::npos);
-  EXPECT_NE(access(nowhere.c_str(), F_OK), 0);
+  EXPECT_NE(::access(nowhere.c_str(), F_OK), 0);
   // The directory of the controller.
   EXPECT_NE(EndOn(folder + "/controller", *cluster_, 1).find("belongs to"),
             std::string::npos);

@@ -22,7 +22,7 @@
 namespace barnabas::cli {
 namespace {
 
-struct Flags {
+struct ConsumeBenchFlags {
   TopicFlags topic;
   ConsumeLoad load;
   GroupLoad group;
@@ -88,8 +88,8 @@ absl::StatusOr<ConsumeReport> RunAll(Session& session, const ConsumeLoad& load,
   return all;
 }
 
-absl::StatusOr<Figures> CeilingOf(const Flags& flags, const ConsumeLoad& load,
-                                  const Figures& run) {
+absl::StatusOr<Figures> CeilingOf(const ConsumeBenchFlags& flags,
+                                  const ConsumeLoad& load, const Figures& run) {
   RecordShape shape;
   shape.bytes = run.bytes / run.records;
   CeilingRunOptions options = flags.beside;
@@ -115,7 +115,7 @@ absl::StatusOr<Figures> RunWatched(Session& session, ConsumeLoad load,
                  .first = report.first};
 }
 
-absl::Status CheckFlags(const Flags& flags) {
+absl::Status CheckFlags(const ConsumeBenchFlags& flags) {
   if (!flags.group.group.empty()) {
     if (!flags.ceiling && flags.rounds == 1) return absl::OkStatus();
     return UsageError("a group reads its records only once",
@@ -128,7 +128,7 @@ absl::Status CheckFlags(const Flags& flags) {
                                    : absl::OkStatus();
 }
 
-absl::Status Run(Session& session, Flags flags) {
+absl::Status RunConsumeBench(Session& session, ConsumeBenchFlags flags) {
   RETURN_IF_ERROR(CheckFlags(flags));
   if (flags.topic.topic.empty()) {
     ASSIGN_OR_RETURN(flags.topic.topic,
@@ -164,7 +164,7 @@ absl::Status Run(Session& session, Flags flags) {
   return ShowResult(session, MiddleOf(std::move(rounds)), flags.files);
 }
 
-void AddLoadFlags(Flags* flags, std::vector<Flag>* table) {
+void AddLoadFlags(ConsumeBenchFlags* flags, std::vector<Flag>* table) {
   ConsumeLoad* load = &flags->load;
   table->push_back(
       {.names = "--records",
@@ -220,7 +220,7 @@ void AddGroupFlags(GroupLoad* group, std::vector<Flag>* table) {
 }  // namespace
 
 Command BenchConsume() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<ConsumeBenchFlags>();
   Command command{.name = "consume",
                   .summary = "Measure how fast a topic can be read"};
   command.details =
@@ -244,7 +244,9 @@ Command BenchConsume() {
                            .set = SetText(&flags->beside.directory)});
   AddResultFlags(&flags->files, &command.flags);
   command.writes = Writes{.repeat = true};
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) {
+    return RunConsumeBench(session, *flags);
+  };
   return command;
 }
 

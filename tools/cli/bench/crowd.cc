@@ -28,7 +28,7 @@ std::string MembersOf(const CrowdLoad& load) {
                       " slow readers, ", load.polls, " long polls");
 }
 
-Document DocumentOf(const CrowdLoad& load, const CrowdReport& report) {
+Document CrowdDocumentOf(const CrowdLoad& load, const CrowdReport& report) {
   const std::string seconds =
       absl::StrFormat("%.1f", absl::ToDoubleSeconds(report.elapsed));
   Document document;
@@ -68,7 +68,7 @@ absl::Status RunCrowdBench(Session& session, const CrowdBenchFlags& flags) {
   Watch watch(&session, "holding", 0);
   load.oversight = watch.oversight();
   ASSIGN_OR_RETURN(const CrowdReport report, RunCrowd(&session.clock(), load));
-  return session.Print(DocumentOf(load, report));
+  return session.Print(CrowdDocumentOf(load, report));
 }
 
 }  // namespace

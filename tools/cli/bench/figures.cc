@@ -246,7 +246,7 @@ std::string CsvHeader() {
          "megabytes_per_second,avg_ms,p50_ms,p95_ms,p99_ms,p99_9_ms,max_ms\n";
 }
 
-std::string CsvRow(const Figures& figures) {
+std::string CsvLineOf(const Figures& figures) {
   std::string row = absl::StrFormat(
       "%s,%d,%d,%d,%.6f,%.1f,%.3f", figures.work, figures.records,
       figures.failed, figures.bytes, absl::ToDoubleSeconds(figures.elapsed),

@@ -65,7 +65,7 @@ std::string LineOf(const Figures& figures);
 Document DocumentOf(const BenchResult& result);
 
 std::string CsvHeader();
-std::string CsvRow(const Figures& figures);
+std::string CsvLineOf(const Figures& figures);
 
 // Returns the percentile distribution in milliseconds, in HdrHistogram's
 // format.

@@ -168,17 +168,17 @@ Figures FiguresOf(const ProduceReport& report) {
 }
 
 // The results of all rounds.
-struct Outcome {
+struct ProduceOutcome {
   BenchResult result;
   // The first failed delivery.
   absl::Status failure;
   absl::Status aborted;
 };
 
-absl::StatusOr<Outcome> RunRounds(Session& session,
-                                  const ProduceBenchFlags& flags,
-                                  ProduceLoad* load) {
-  Outcome outcome;
+absl::StatusOr<ProduceOutcome> RunRounds(Session& session,
+                                         const ProduceBenchFlags& flags,
+                                         ProduceLoad* load) {
+  ProduceOutcome outcome;
   std::vector<Round> rounds;
   for (int64_t i = 0; i < flags.rounds; ++i) {
     if (flags.ceiling) CeilingRun::Settle();
@@ -218,7 +218,7 @@ absl::Status RunProduceBench(Session& session, const ProduceBenchFlags& flags) {
     load.ledger = ledger.get();
     load.pauses = &pauses;
   }
-  ASSIGN_OR_RETURN(Outcome outcome, RunRounds(session, flags, &load));
+  ASSIGN_OR_RETURN(ProduceOutcome outcome, RunRounds(session, flags, &load));
   if (flags.verify) {
     RETURN_IF_ERROR(ReadBack(session, load, begin, ledger.get(),
                              outcome.result.run.records));

@@ -36,8 +36,8 @@ bool HasContent(const std::string& path) {
 absl::Status WriteFiles(const BenchResult& result, const ResultFiles& files) {
   if (!files.csv.empty()) {
     std::string rows = HasContent(files.csv) ? "" : CsvHeader();
-    rows += CsvRow(result.run);
-    for (const Figures& ceiling : result.ceilings) rows += CsvRow(ceiling);
+    rows += CsvLineOf(result.run);
+    for (const Figures& ceiling : result.ceilings) rows += CsvLineOf(ceiling);
     RETURN_IF_ERROR(Append(files.csv, rows));
   }
   if (!files.histogram.empty()) {

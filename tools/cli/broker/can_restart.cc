@@ -29,8 +29,9 @@ struct CanRestartFlags {
   std::string config;
 };
 
-absl::Status Show(Session& session, const v1::CheckRestartResponse& answer,
-                  int32_t broker) {
+absl::Status ShowRestartCheck(Session& session,
+                              const v1::CheckRestartResponse& answer,
+                              int32_t broker) {
   Table table{{{"SUBJECT"}, {"MESSAGE"}, {"TRY", false, true}}, {}};
   for (const v1::HealthFinding& obstacle : answer.obstacles()) {
     table.rows.push_back(
@@ -131,7 +132,7 @@ absl::Status RunCanRestart(Session& session, const CanRestartFlags& flags) {
     return answer->permanent() ? Answer::kNever : Answer::kNotYet;
   }));
   RETURN_IF_ERROR(answer.status());
-  RETURN_IF_ERROR(Show(session, *answer, question.broker));
+  RETURN_IF_ERROR(ShowRestartCheck(session, *answer, question.broker));
   return answer->can_restart()
              ? absl::OkStatus()
              : SilentExit(static_cast<int>(ExitCode::kConditionNotMet));

@@ -12,7 +12,7 @@
 namespace barnabas::cli {
 namespace {
 
-absl::Status RunDescribe(Session& session, int64_t id) {
+absl::Status RunDescribeBroker(Session& session, int64_t id) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
   ASSIGN_OR_RETURN(const v1::DescribeClusterResponse cluster,
@@ -49,7 +49,9 @@ Command BrokerDescribe() {
   command.arguments = {{.name = "ID",
                         .help = "The broker's id.",
                         .set = SetInteger(id.get(), 0, INT32_MAX)}};
-  command.run = [id](Session& session) { return RunDescribe(session, *id); };
+  command.run = [id](Session& session) {
+    return RunDescribeBroker(session, *id);
+  };
   return command;
 }
 

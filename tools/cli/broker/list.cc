@@ -8,7 +8,7 @@
 namespace barnabas::cli {
 namespace {
 
-absl::Status RunList(Session& session) {
+absl::Status RunListBrokers(Session& session) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
   ASSIGN_OR_RETURN(const v1::DescribeClusterResponse cluster,
@@ -25,7 +25,7 @@ Command BrokerList() {
   Command command{.name = "list",
                   .aliases = {"ls"},
                   .summary = "List brokers with state and load"};
-  command.run = RunList;
+  command.run = RunListBrokers;
   return command;
 }
 

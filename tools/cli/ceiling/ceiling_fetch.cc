@@ -16,7 +16,7 @@ namespace {
 
 // Larger requests are refused, because the pool contains a window of such
 // buffers.
-constexpr int64_t kMessageBytesMax = int64_t{32} << 20;
+constexpr int64_t kFetchMessageBytesMax = int64_t{32} << 20;
 
 // Reuses buffers of one size. It exists until the last buffer was returned,
 // which may be after the end of the stream.
@@ -79,7 +79,7 @@ class FetchStream : public grpc::ServerGenericBidiReactor {
     } else {
       received_ = count;
     }
-    if (message_bytes_ <= 0 || message_bytes_ > kMessageBytesMax ||
+    if (message_bytes_ <= 0 || message_bytes_ > kFetchMessageBytesMax ||
         window_bytes_ < 0) {
       ended_ = true;
       FinishIfIdle(grpc::Status(

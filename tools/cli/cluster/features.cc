@@ -19,11 +19,11 @@ namespace {
 
 constexpr char kUsage[] = "barnabas cluster features upgrade NAME [LEVEL]";
 
-std::string RangeText(int32_t min, int32_t max) {
+std::string LevelRangeText(int32_t min, int32_t max) {
   return max == 0 ? "unknown" : absl::StrCat(min, "-", max);
 }
 
-absl::Status RunList(Session& session) {
+absl::Status RunListFeatures(Session& session) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
   ASSIGN_OR_RETURN(const v1::DescribeFeaturesResponse reply,
@@ -45,13 +45,13 @@ absl::Status RunList(Session& session) {
     for (const v1::NodeFeature& node : feature.nodes()) {
       const std::string id = absl::StrCat(node.node_id());
       if (node.max_level() < newest) behind.push_back(id);
-      nodes.push_back(
-          absl::StrCat(id, ":", RangeText(node.min_level(), node.max_level())));
+      nodes.push_back(absl::StrCat(
+          id, ":", LevelRangeText(node.min_level(), node.max_level())));
     }
-    table.rows.push_back({feature.name(), absl::StrCat(feature.level()),
-                          RangeText(feature.min_level(), feature.max_level()),
-                          absl::StrJoin(behind, ","),
-                          absl::StrJoin(nodes, " ")});
+    table.rows.push_back(
+        {feature.name(), absl::StrCat(feature.level()),
+         LevelRangeText(feature.min_level(), feature.max_level()),
+         absl::StrJoin(behind, ","), absl::StrJoin(nodes, " ")});
   }
   return session.Print({TreeOf(reply), "features", {{"", std::move(table)}}});
 }
@@ -130,7 +130,8 @@ Command ClusterFeatures() {
                         .max = 3,
                         .set = AddText(words.get())}};
   command.run = [words](Session& session) {
-    return words->empty() ? RunList(session) : RunUpgrade(session, *words);
+    return words->empty() ? RunListFeatures(session)
+                          : RunUpgrade(session, *words);
   };
   return command;
 }

@@ -16,7 +16,7 @@ namespace barnabas::cli {
 namespace {
 
 // Interval between checks with --exit-when-healthy.
-constexpr absl::Duration kLook = absl::Milliseconds(500);
+constexpr absl::Duration kHealthPollInterval = absl::Milliseconds(500);
 // A failover of the controllers takes less. After this time, report that there
 // is no controller.
 constexpr absl::Duration kHealthPatience = absl::Seconds(4);
@@ -28,7 +28,7 @@ std::string WithoutPrefix(const std::string& name, const char* prefix) {
 }
 
 // Returns the cluster's health, or the problem that no controller leads.
-absl::StatusOr<v1::CheckHealthResponse> Ask(client::Admin& admin) {
+absl::StatusOr<v1::CheckHealthResponse> AskForHealth(client::Admin& admin) {
   absl::StatusOr<v1::CheckHealthResponse> reply =
       admin.cluster().CheckHealth({});
   if (reply.ok()) return reply;
@@ -50,7 +50,8 @@ absl::StatusOr<v1::CheckHealthResponse> Ask(client::Admin& admin) {
   return alone;
 }
 
-absl::Status Show(Session& session, const v1::CheckHealthResponse& health) {
+absl::Status ShowHealth(Session& session,
+                        const v1::CheckHealthResponse& health) {
   Table table{{{"LEVEL"}, {"KIND"}, {"SUBJECT"}, {"MESSAGE"}, {"TRY"}}, {}};
   for (const v1::HealthFinding& finding : health.findings()) {
     table.rows.push_back(
@@ -71,22 +72,22 @@ absl::Status Show(Session& session, const v1::CheckHealthResponse& health) {
   return absl::OkStatus();
 }
 
-absl::Status Run(Session& session, bool until_healthy) {
+absl::Status RunClusterHealth(Session& session, bool until_healthy) {
   const absl::Duration until =
       session.clock().Monotonic() +
       session.flags().timeout.value_or(absl::InfiniteDuration());
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    ConnectWithRetries(session, kHealthPatience));
-  ASSIGN_OR_RETURN(v1::CheckHealthResponse health, Ask(*admin));
+  ASSIGN_OR_RETURN(v1::CheckHealthResponse health, AskForHealth(*admin));
   while (until_healthy && !health.healthy() &&
          session.clock().Monotonic() < until) {
-    if (session.interrupt().WaitFor(kLook)) {
+    if (session.interrupt().WaitFor(kHealthPollInterval)) {
       return SilentExit(static_cast<int>(ExitCode::kInterrupted));
     }
-    absl::StatusOr<v1::CheckHealthResponse> again = Ask(*admin);
+    absl::StatusOr<v1::CheckHealthResponse> again = AskForHealth(*admin);
     if (again.ok()) health = *std::move(again);
   }
-  RETURN_IF_ERROR(Show(session, health));
+  RETURN_IF_ERROR(ShowHealth(session, health));
   return health.healthy()
              ? absl::OkStatus()
              : SilentExit(static_cast<int>(ExitCode::kConditionNotMet));
@@ -106,7 +107,7 @@ Command ClusterHealth() {
        .help = "Wait until the cluster is healthy, at most for --timeout.",
        .set = SetSwitch(until_healthy.get())}};
   command.run = [until_healthy](Session& session) {
-    return Run(session, *until_healthy);
+    return RunClusterHealth(session, *until_healthy);
   };
   return command;
 }

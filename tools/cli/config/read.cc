@@ -23,9 +23,8 @@ using ReadWords = std::vector<std::string>;
 // How config.proto begins the description of a setting that is only stored.
 constexpr std::string_view kNoEffect = "No effect";
 
-absl::StatusOr<v1::DescribeConfigResponse> Ask(Session& session,
-                                               const v1::ConfigScope& scope,
-                                               const ReadWords& keys) {
+absl::StatusOr<v1::DescribeConfigResponse> AskForConfig(
+    Session& session, const v1::ConfigScope& scope, const ReadWords& keys) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
   v1::DescribeConfigRequest request;
@@ -116,7 +115,7 @@ absl::Status RunGet(Session& session, ReadWords words) {
     return UsageError("KEY is missing", "barnabas config list");
   }
   ASSIGN_OR_RETURN(const v1::DescribeConfigResponse reply,
-                   Ask(session, scope, words));
+                   AskForConfig(session, scope, words));
   Document document = DocumentOf(reply, false);
   const Form form = session.flags().form.form;
   if (form == Form::kTable && words.size() == 1 && reply.settings_size() == 1) {
@@ -127,17 +126,17 @@ absl::Status RunGet(Session& session, ReadWords words) {
   return session.Print(document);
 }
 
-absl::Status RunList(Session& session, ReadWords words) {
+absl::Status RunListConfig(Session& session, ReadWords words) {
   ASSIGN_OR_RETURN(const v1::ConfigScope scope, TakeScope(&words));
   ASSIGN_OR_RETURN(const v1::DescribeConfigResponse reply,
-                   Ask(session, scope, words));
+                   AskForConfig(session, scope, words));
   return PrintSettings(session, reply, words, /*meanings=*/false);
 }
 
-absl::Status RunDescribe(Session& session, ReadWords words) {
+absl::Status RunDescribeConfig(Session& session, ReadWords words) {
   ASSIGN_OR_RETURN(const v1::ConfigScope scope, TakeScope(&words));
   ASSIGN_OR_RETURN(const v1::DescribeConfigResponse reply,
-                   Ask(session, scope, words));
+                   AskForConfig(session, scope, words));
   return PrintSettings(session, reply, words, /*meanings=*/true);
 }
 
@@ -164,7 +163,7 @@ Command ConfigGet() {
 
 Command ConfigList() {
   Command command =
-      MakeRead("list", "List settings with their values", 0, RunList);
+      MakeRead("list", "List settings with their values", 0, RunListConfig);
   command.aliases = {"ls"};
   return command;
 }
@@ -173,7 +172,7 @@ Command ConfigDescribe() {
   Command command = MakeRead(
       "describe",
       "Show settings with value, origin, default, limits and description", 0,
-      RunDescribe);
+      RunDescribeConfig);
   command.aliases = {"info"};
   return command;
 }

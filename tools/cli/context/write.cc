@@ -21,7 +21,7 @@
 namespace barnabas::cli {
 namespace {
 
-constexpr char kDefaultEndpoint[] = "localhost:9292";
+constexpr char kNewContextEndpoint[] = "localhost:9292";
 
 // Loads the contexts, applies `change`, and saves them.
 absl::Status Change(Session& session,
@@ -107,7 +107,7 @@ absl::Status RunCreate(Session& session, const CreateFlags& flags) {
     }
     NamedContext& context = contexts->named[flags.name];
     context.bootstrap = session.flags().bootstrap;
-    if (context.bootstrap.empty()) context.bootstrap = {kDefaultEndpoint};
+    if (context.bootstrap.empty()) context.bootstrap = {kNewContextEndpoint};
     context.description = flags.description;
     ASSIGN_OR_RETURN(context.tls, WithAbsolutePaths(session.flags().tls));
     ASSIGN_OR_RETURN(context.login, WithAbsolutePaths(session.flags().login));

@@ -15,8 +15,9 @@ namespace {
 
 using Ends = std::map<int32_t, v1::PartitionOffsets>;
 
-absl::StatusOr<Ends> EndsOf(client::Admin& admin, const std::string& topic,
-                            const std::vector<int32_t>& partitions) {
+absl::StatusOr<Ends> PartitionEndsOf(client::Admin& admin,
+                                     const std::string& topic,
+                                     const std::vector<int32_t>& partitions) {
   v1::ListOffsetsRequest request;
   request.mutable_topic()->set_name(topic);
   request.mutable_partitions()->Add(partitions.begin(), partitions.end());
@@ -140,7 +141,7 @@ absl::StatusOr<std::vector<PlannedPartition>> PlanConsume(
                      IndexesOf(admin, topic, wish));
     Ends ends;
     if (until.has_value() || from.kind == OffsetPoint::Kind::kAfterStart) {
-      ASSIGN_OR_RETURN(ends, EndsOf(admin, topic, indexes));
+      ASSIGN_OR_RETURN(ends, PartitionEndsOf(admin, topic, indexes));
     }
     // The ends of this reader. An offset in an open transaction is a valid
     // start.

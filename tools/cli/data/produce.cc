@@ -191,12 +191,13 @@ absl::StatusOr<client::ProducerRecord> CompleteRecord(const ProduceFlags& flags,
 }
 
 // One run: reads the input, sends the records, and reports the results.
-class RunProduce {
+class InputProducer {
  public:
   // Records that break the `rules` are not sent, because the broker would
   // refuse their whole batch. `rules` may be null.
-  RunProduce(Session* session, const ProduceFlags* flags, TopicRules* rules,
-             client::Producer* producer, std::optional<RecordPrinter> printed)
+  InputProducer(Session* session, const ProduceFlags* flags, TopicRules* rules,
+                client::Producer* producer,
+                std::optional<RecordPrinter> printed)
       : session_(*session),
         flags_(*flags),
         rules_(rules),
@@ -394,7 +395,7 @@ class RunProduce {
   std::string uncommitted_output_ ABSL_GUARDED_BY(print_);
 };
 
-absl::Status FeedAll(std::deque<InputSource>* sources, RunProduce* run) {
+absl::Status FeedAll(std::deque<InputSource>* sources, InputProducer* run) {
   for (InputSource& source : *sources) RETURN_IF_ERROR(run->Feed(&source));
   return absl::OkStatus();
 }
@@ -423,7 +424,7 @@ absl::StatusOr<TopicRules> CheckAgainstTopic(Session& session,
 
 // Creates a missing topic, unless a file is invalid. Returns the rules of the
 // topic if the input needs them.
-absl::StatusOr<std::optional<TopicRules>> PrepareTopic(
+absl::StatusOr<std::optional<TopicRules>> PrepareTargetTopic(
     Session& session, const ProduceFlags& flags, record::Codec codec,
     std::deque<InputSource>* sources) {
   const RequiredTopic topic{.topic = flags.topic,
@@ -465,8 +466,9 @@ absl::Status Produce(Session& session, ProduceFlags flags) {
   if (shape.csv.has_value() && shape.csv->typed) {
     ASSIGN_OR_RETURN(shape.csv->text_columns, FindTextColumns(&sources));
   }
-  ASSIGN_OR_RETURN(std::optional<TopicRules> rules,
-                   PrepareTopic(session, flags, options.compression, &sources));
+  ASSIGN_OR_RETURN(
+      std::optional<TopicRules> rules,
+      PrepareTargetTopic(session, flags, options.compression, &sources));
   if (session.dry_run()) {
     for (InputSource& source : sources) source.PrintNotices();
     session.PrintLine(
@@ -482,8 +484,8 @@ absl::Status Produce(Session& session, ProduceFlags flags) {
     session.interrupt().ArmForHangup();
     std::signal(SIGPIPE, SIG_IGN);
   }
-  RunProduce run(&session, &flags, rules.has_value() ? &*rules : nullptr,
-                 producer.get(), std::move(printed));
+  InputProducer run(&session, &flags, rules.has_value() ? &*rules : nullptr,
+                    producer.get(), std::move(printed));
   return run.Finish(FeedAll(&sources, &run));
 }
 
@@ -602,7 +604,7 @@ void AddCsvFlags(CsvOptions* csv, std::vector<Flag>* table) {
        .set = SetSwitch(&csv->typed)});
 }
 
-void AddSendFlags(ProduceFlags* flags, std::vector<Flag>* table) {
+void AddDeliveryFlags(ProduceFlags* flags, std::vector<Flag>* table) {
   table->push_back({.names = "-z,--compression",
                     .value = "CODEC",
                     .help = "none, gzip, snappy, lz4, zstd.",
@@ -675,7 +677,7 @@ Command ProduceCommand() {
   AddRecordFlags(flags.get(), &command.flags);
   AddCsvFlags(&flags->csv, &command.flags);
   AddEncodeFlags(&flags->encode, &command.flags);
-  AddSendFlags(flags.get(), &command.flags);
+  AddDeliveryFlags(flags.get(), &command.flags);
   command.arguments = {
       {.name = "TOPIC",
        .help = "The topic.",

@@ -45,7 +45,7 @@ int64_t Count(const DevCluster& cluster, bool controllers) {
       [&](const DevNode& node) { return node.controller == controllers; });
 }
 
-std::string RandomId() {
+std::string RandomDevId() {
   return Uuid::FromRandom(env::RandomSeed(), env::RandomSeed()).ToString();
 }
 
@@ -67,7 +67,7 @@ DevNode* AddNode(DevCluster* cluster, bool controller) {
 DevCluster NewCluster(const std::string& data, const StartFlags& flags) {
   DevCluster cluster;
   cluster.data = data;
-  cluster.cluster_id = RandomId();
+  cluster.cluster_id = RandomDevId();
   cluster.port_base =
       static_cast<int32_t>(flags.port_base.value_or(kDevPortBase));
   cluster.snapshot_bytes = flags.snapshot_bytes;
@@ -85,7 +85,7 @@ DevCluster NewCluster(const std::string& data, const StartFlags& flags) {
     AddNode(&cluster, /*controller=*/false);
   }
   for (int64_t i = 0; i < flags.controllers.value_or(1); ++i) {
-    AddNode(&cluster, /*controller=*/true)->directory_id = RandomId();
+    AddNode(&cluster, /*controller=*/true)->directory_id = RandomDevId();
   }
   return cluster;
 }
@@ -243,8 +243,8 @@ absl::Status SelectContext(Session& session, const DevCluster& cluster) {
   return absl::OkStatus();
 }
 
-void Announce(Session& session, const DevCluster& cluster,
-              absl::Duration took) {
+void AnnounceCluster(Session& session, const DevCluster& cluster,
+                     absl::Duration took) {
   std::vector<int32_t> brokers;
   std::vector<int32_t> controllers;
   int32_t http_port = 0;
@@ -453,7 +453,7 @@ absl::Status RunStart(Session& session, const StartFlags& flags) {
   }
   if (flags.for_restore) return StartForRestore(session, &cluster);
   RETURN_IF_ERROR(StartCluster(session, &cluster));
-  Announce(session, cluster, session.clock().Monotonic() - begin);
+  AnnounceCluster(session, cluster, session.clock().Monotonic() - begin);
   if (cluster.secure)
     RETURN_IF_ERROR(SecureCluster(session, cluster, flags.secure));
   return session.Print({.tree = DevStatusOf(cluster).tree});
@@ -475,7 +475,7 @@ absl::Status RunAdd(Session& session, const std::string& role) {
   }
   const int32_t id = AddNode(&cluster, controller)->id;
   RETURN_IF_ERROR(StartNodes(session, &cluster));
-  Announce(session, cluster, session.clock().Monotonic() - begin);
+  AnnounceCluster(session, cluster, session.clock().Monotonic() - begin);
   if (controller) {
     session.PrintLine(absl::StrCat(
         "  controller ", id, " is not a voter yet: barnabas quorum add ", id,

@@ -298,7 +298,7 @@ TotalLag TotalLagOf(const v1::DescribeGroupResponse& group) {
   return total;
 }
 
-absl::Status Describe(Session& session, const Flags& flags) {
+absl::Status DescribeOneGroup(Session& session, const Flags& flags) {
   const bool all = !flags.summary && !flags.members && !flags.partitions &&
                    !flags.rebalances;
   ASSIGN_OR_RETURN(const auto admin, ConnectGroups(session));
@@ -528,7 +528,9 @@ Command GroupDescribe() {
        .help = "The last five rebalances and what they moved.",
        .set = SetSwitch(&flags->rebalances)}};
   command.arguments = {GroupArgument(&flags->group)};
-  command.run = [flags](Session& session) { return Describe(session, *flags); };
+  command.run = [flags](Session& session) {
+    return DescribeOneGroup(session, *flags);
+  };
   return command;
 }
 

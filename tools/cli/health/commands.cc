@@ -22,16 +22,16 @@ constexpr int kNotServing = 4;
 // A value of grpc.health.v1.HealthCheckResponse.
 constexpr int kServing = 1;
 constexpr int kUnknownService = 3;
-constexpr absl::Duration kProbeTime = absl::Seconds(1);
+constexpr absl::Duration kHealthProbeTime = absl::Seconds(1);
 
-struct Flags {
+struct HealthFlags {
   std::string service;
   bool local = false;
 };
 
-absl::Status Run(Session& session, const Flags& flags) {
+absl::Status RunHealth(Session& session, const HealthFlags& flags) {
   ASSIGN_OR_RETURN(client::ClientOptions options, ClientOptionsFor(session));
-  options.request_timeout = session.flags().timeout.value_or(kProbeTime);
+  options.request_timeout = session.flags().timeout.value_or(kHealthProbeTime);
   const std::string endpoint = flags.local || options.bootstrap.empty()
                                    ? "localhost:9292"
                                    : options.bootstrap.front();
@@ -69,7 +69,7 @@ absl::Status Run(Session& session, const Flags& flags) {
 }  // namespace
 
 Command HealthCommand() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<HealthFlags>();
   Command command{.name = "health", .summary = "Check the health of one node"};
   command.details =
       "Exit codes: 0 serving, 2 no connection, 3 call failed, 4 not serving.\n"
@@ -86,7 +86,9 @@ Command HealthCommand() {
        .help = "Call localhost:9292, whatever the context is.",
        .set = SetSwitch(&flags->local)},
   };
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) {
+    return RunHealth(session, *flags);
+  };
   return command;
 }
 

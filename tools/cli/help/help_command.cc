@@ -16,7 +16,7 @@
 namespace barnabas::cli {
 namespace {
 
-const Command* ChildOf(const Command& command, const std::string& name) {
+const Command* SubcommandOf(const Command& command, const std::string& name) {
   for (const Command& child : command.children) {
     if (child.name == name ||
         std::count(child.aliases.begin(), child.aliases.end(), name) > 0) {
@@ -26,8 +26,8 @@ const Command* ChildOf(const Command& command, const std::string& name) {
   return nullptr;
 }
 
-absl::Status Unknown(const std::string& word, const Command& command,
-                     bool pages) {
+absl::Status UnknownHelpTopic(const std::string& word, const Command& command,
+                              bool pages) {
   std::vector<std::string> known;
   for (const Command& child : command.children) known.push_back(child.name);
   if (pages) {
@@ -50,8 +50,9 @@ absl::Status RunHelp(Session& session, const std::vector<std::string>& words) {
   Selection selected;
   const Command* at = &session.root();
   for (const std::string& word : words) {
-    const Command* child = ChildOf(*at, word);
-    if (child == nullptr) return Unknown(word, *at, selected.path.empty());
+    const Command* child = SubcommandOf(*at, word);
+    if (child == nullptr)
+      return UnknownHelpTopic(word, *at, selected.path.empty());
     selected.path.push_back(child);
     at = child;
   }

@@ -18,7 +18,7 @@
 namespace barnabas::cli {
 namespace {
 
-const char* CodeOf(Colour colour) {
+const char* EscapeCodeOf(Colour colour) {
   switch (colour) {
     case Colour::kNone:
       return "0";
@@ -128,7 +128,8 @@ std::string Visible(std::string_view text) {
 
 std::string Painted(std::string_view text, Colour colour, bool on) {
   if (!on || colour == Colour::kNone) return std::string(text);
-  return absl::StrCat("\033[", CodeOf(colour), "m", AsAbsl(text), "\033[0m");
+  return absl::StrCat("\033[", EscapeCodeOf(colour), "m", AsAbsl(text),
+                      "\033[0m");
 }
 
 }  // namespace barnabas::cli

@@ -31,8 +31,8 @@ struct TransferFlags {
   std::optional<int32_t> to;
 };
 
-absl::StatusOr<v1::ElectLeadersRequest> RequestOf(Session& session,
-                                                  const ElectFlags& flags) {
+absl::StatusOr<v1::ElectLeadersRequest> ElectionRequestOf(
+    Session& session, const ElectFlags& flags) {
   if (flags.all != flags.names.empty()) {
     return UsageError(flags.all ? "--all and partitions exclude each other"
                                 : "TOPIC:PARTITION is missing",
@@ -72,9 +72,9 @@ std::string ElectionMessageOf(const v1::ElectionResult& result) {
                       result.unclean() ? "; records may be lost" : "");
 }
 
-absl::Status Run(Session& session, const ElectFlags& flags) {
+absl::Status RunElection(Session& session, const ElectFlags& flags) {
   ASSIGN_OR_RETURN(const v1::ElectLeadersRequest request,
-                   RequestOf(session, flags));
+                   ElectionRequestOf(session, flags));
   if (flags.unclean) {
     RETURN_IF_ERROR(session.Confirm(
         "elect replicas that may lack acknowledged records, which are then "
@@ -108,7 +108,7 @@ absl::Status Run(Session& session, const ElectFlags& flags) {
   return SilentExit(static_cast<int>(ExitCode::kRefused));
 }
 
-absl::Status RunTransfer(Session& session, const TransferFlags& flags) {
+absl::Status RunLeaderTransfer(Session& session, const TransferFlags& flags) {
   ASSIGN_OR_RETURN(const NamedPartition named, ParsePartition(flags.name));
   if (named.partition < 0 || !flags.to.has_value()) {
     return UsageError("a partition number and --to are needed",
@@ -165,7 +165,7 @@ Command PartitionTransferLeader() {
                         .set = SetText(&flags->name),
                         .completes = CompletionKind::kTopic}};
   command.run = [flags](Session& session) {
-    return RunTransfer(session, *flags);
+    return RunLeaderTransfer(session, *flags);
   };
   return command;
 }
@@ -201,7 +201,9 @@ Command PartitionElect() {
        .max = -1,
        .set = AddText(&flags->names),
        .completes = CompletionKind::kTopic}};
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) {
+    return RunElection(session, *flags);
+  };
   return command;
 }
 

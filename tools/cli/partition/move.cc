@@ -145,8 +145,9 @@ absl::Status WarnAboutMinInSync(Session& session, client::Admin& admin,
   return absl::OkStatus();
 }
 
-absl::Status Send(Session& session, v1::ReassignPartitionsRequest request,
-                  const char* verb) {
+absl::Status SendReassignment(Session& session,
+                              v1::ReassignPartitionsRequest request,
+                              const char* verb) {
   const bool dry = !session.flags().writes.dry_run.empty();
   request.set_validate_only(dry);
   request.set_request_id(session.RequestId());
@@ -195,7 +196,7 @@ absl::Status RunMove(Session& session, const MoveFlags& flags) {
   for (int32_t id : flags.replicas) {
     request.mutable_partitions(0)->add_replicas(id);
   }
-  return Send(session, std::move(request), "moved");
+  return SendReassignment(session, std::move(request), "moved");
 }
 
 absl::Status RunReassign(Session& session, const MoveFlags& flags) {
@@ -212,14 +213,14 @@ absl::Status RunReassign(Session& session, const MoveFlags& flags) {
   for (const std::string& topic : flags.topics) {
     request.add_topics()->set_name(topic);
   }
-  return Send(session, std::move(request), "moved");
+  return SendReassignment(session, std::move(request), "moved");
 }
 
 absl::Status RunCancel(Session& session, const MoveFlags& flags) {
   v1::ReassignPartitionsRequest request;
   ASSIGN_OR_RETURN(*request.add_partitions(), PartitionOf(flags));
   request.mutable_partitions(0)->set_cancel(true);
-  return Send(session, std::move(request), "restored");
+  return SendReassignment(session, std::move(request), "restored");
 }
 
 absl::Status RunUnpin(Session& session, const MoveFlags& flags) {
@@ -263,7 +264,7 @@ absl::Status RunUnpin(Session& session, const MoveFlags& flags) {
                        "results");
 }
 
-absl::Status RunStatus(Session& session, const MoveFlags& flags) {
+absl::Status RunMoveStatus(Session& session, const MoveFlags& flags) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
   v1::ListReassignmentsRequest request;
@@ -401,7 +402,7 @@ Command PartitionStatus() {
                         .set = AddText(&flags->topics),
                         .completes = CompletionKind::kTopic}};
   command.run = [flags](Session& session) {
-    return RunStatus(session, *flags);
+    return RunMoveStatus(session, *flags);
   };
   return command;
 }

@@ -13,7 +13,7 @@ namespace barnabas::cli {
 namespace {
 
 // Limits the number of pages, in case a server repeats them.
-constexpr int kPagesMax = 10'000;
+constexpr int kPartitionPagesMax = 10'000;
 
 }  // namespace
 
@@ -40,7 +40,7 @@ absl::StatusOr<std::vector<ListedPartition>> DescribePartitions(
   request.set_include_internal(true);
   for (const std::string& topic : topics) request.add_topics()->set_name(topic);
   std::vector<ListedPartition> partitions;
-  for (int page = 0; page < kPagesMax; ++page) {
+  for (int page = 0; page < kPartitionPagesMax; ++page) {
     ASSIGN_OR_RETURN(v1::DescribeTopicsResponse reply,
                      admin.DescribeTopics(request));
     for (v1::DescribedTopic& described : *reply.mutable_topics()) {

@@ -21,7 +21,7 @@
 namespace barnabas::cli {
 namespace {
 
-struct ListFlags {
+struct PartitionListFlags {
   std::vector<std::string> topics;
   std::vector<int32_t> leaders_of;
   std::vector<int32_t> replicas_on;
@@ -53,8 +53,8 @@ absl::StatusOr<std::map<std::string, int32_t>> MinIsrOf(client::Admin& admin) {
   return min_isr;
 }
 
-bool IsWanted(const v1::PartitionInfo& info, int32_t min_isr,
-              const ListFlags& flags) {
+bool IsListed(const v1::PartitionInfo& info, int32_t min_isr,
+              const PartitionListFlags& flags) {
   if (flags.unavailable || flags.under_replicated || flags.under_min_isr) {
     const bool wanted = (flags.unavailable && !info.has_leader()) ||
                         (flags.under_replicated && !OutOfSync(info).empty()) ||
@@ -77,7 +77,8 @@ Tree TreeOfPartition(const std::string& topic,
   return item;
 }
 
-absl::Status RunList(Session& session, const ListFlags& flags) {
+absl::Status RunListPartitions(Session& session,
+                               const PartitionListFlags& flags) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
   ASSIGN_OR_RETURN(const std::vector<ListedPartition> partitions,
@@ -99,7 +100,7 @@ absl::Status RunList(Session& session, const ListFlags& flags) {
               {}};
   Tree list = Tree::List();
   for (const ListedPartition& one : partitions) {
-    if (!IsWanted(one.info, min_isr[one.topic], flags)) continue;
+    if (!IsListed(one.info, min_isr[one.topic], flags)) continue;
     table.rows.push_back(
         {one.topic, absl::StrCat(one.info.partition()), LeaderText(one.info),
          absl::StrCat(one.info.leader_epoch()),
@@ -165,8 +166,8 @@ absl::StatusOr<v1::PartitionDetail> DescribeOne(client::Admin& admin,
       absl::StrCat("barnabas topic describe ", named.topic, " -p"));
 }
 
-absl::Status RunDescribe(Session& session,
-                         const std::vector<std::string>& names) {
+absl::Status RunDescribePartitions(Session& session,
+                                   const std::vector<std::string>& names) {
   std::vector<NamedPartition> wanted;
   for (const std::string& name : names) {
     ASSIGN_OR_RETURN(NamedPartition named, ParsePartition(name));
@@ -198,7 +199,7 @@ absl::Status RunDescribe(Session& session,
 }  // namespace
 
 Command PartitionList() {
-  auto flags = std::make_shared<ListFlags>();
+  auto flags = std::make_shared<PartitionListFlags>();
   Command command{.name = "list",
                   .aliases = {"ls"},
                   .summary = "List partitions with leaders and replicas"};
@@ -229,7 +230,9 @@ Command PartitionList() {
                         .max = -1,
                         .set = AddText(&flags->topics),
                         .completes = CompletionKind::kTopic}};
-  command.run = [flags](Session& session) { return RunList(session, *flags); };
+  command.run = [flags](Session& session) {
+    return RunListPartitions(session, *flags);
+  };
   return command;
 }
 
@@ -246,7 +249,7 @@ Command PartitionDescribe() {
                         .set = AddText(names.get()),
                         .completes = CompletionKind::kTopic}};
   command.run = [names](Session& session) {
-    return RunDescribe(session, *names);
+    return RunDescribePartitions(session, *names);
   };
   return command;
 }

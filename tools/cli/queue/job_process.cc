@@ -252,7 +252,7 @@ absl::Status CheckProgram(const std::string& program, const std::string& path) {
   for (const std::string& file : files) {
     struct stat found {};
     if (program.empty() || stat(file.c_str(), &found) != 0) continue;
-    if (S_ISREG(found.st_mode) && access(file.c_str(), X_OK) == 0)
+    if (S_ISREG(found.st_mode) && ::access(file.c_str(), X_OK) == 0)
       return absl::OkStatus();
     error = EACCES;
   }

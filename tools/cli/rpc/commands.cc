@@ -28,7 +28,7 @@ using google::protobuf::MethodDescriptor;
 // Ctrl-C.
 constexpr absl::Duration kStreamTime = absl::Hours(24 * 365);
 
-struct Flags {
+struct RpcFlags {
   std::string method;
   std::string data;
   bool list = false;
@@ -70,7 +70,7 @@ absl::Status Print(Session& session, const Message& message) {
   return session.out().Flush();
 }
 
-absl::Status Call(Session& session, const Flags& flags) {
+absl::Status Call(Session& session, const RpcFlags& flags) {
   ASSIGN_OR_RETURN(const MethodDescriptor* method, FindMethod(flags.method));
   if (method->client_streaming()) {
     return UsageError(
@@ -147,7 +147,7 @@ absl::Status Show(Session& session, const std::string& symbol) {
   return session.Print({std::move(tree), "", {}});
 }
 
-absl::Status Run(Session& session, const Flags& flags) {
+absl::Status RunRpc(Session& session, const RpcFlags& flags) {
   const int asked = (flags.list ? 1 : 0) + (flags.symbol.empty() ? 0 : 1) +
                     (flags.method.empty() ? 0 : 1);
   if (asked != 1) {
@@ -164,7 +164,7 @@ absl::Status Run(Session& session, const Flags& flags) {
 }  // namespace
 
 Command RpcCommand() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<RpcFlags>();
   Command command{.name = "rpc",
                   .summary = "Call any method of the API with JSON"};
   command.writes = Writes{.applies = [flags] { return !flags->method.empty(); },
@@ -195,7 +195,7 @@ Command RpcCommand() {
                         .min = 0,
                         .set = SetText(&flags->method),
                         .completes = CompletionKind::kMethod}};
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) { return RunRpc(session, *flags); };
   return command;
 }
 

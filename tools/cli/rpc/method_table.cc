@@ -56,7 +56,7 @@ std::vector<const MethodDescriptor*> Gather() {
 }
 
 // Removes the package and uses only dots: "TopicAdmin.ListTopics".
-std::string Plain(std::string_view name) {
+std::string PlainName(std::string_view name) {
   std::string plain = absl::StrReplaceAll(std::string(name), {{"/", "."}});
   if (absl::StartsWith(plain, ".")) plain.erase(0, 1);
   if (absl::StartsWith(plain, kPackage)) plain.erase(0, sizeof(kPackage) - 1);
@@ -107,7 +107,8 @@ const std::vector<const MethodDescriptor*>& AllMethods() {
 }
 
 std::string ShortName(const MethodDescriptor& method) {
-  return absl::StrCat(Plain(method.service()->full_name()), "/", method.name());
+  return absl::StrCat(PlainName(method.service()->full_name()), "/",
+                      method.name());
 }
 
 std::string KindOf(const MethodDescriptor& method) {
@@ -128,10 +129,10 @@ bool Changes(const MethodDescriptor& method) {
 }
 
 absl::StatusOr<const MethodDescriptor*> FindMethod(std::string_view name) {
-  const std::string wanted = Plain(name);
+  const std::string wanted = PlainName(name);
   std::vector<std::string> known;
   for (const MethodDescriptor* method : AllMethods()) {
-    const std::string full = Plain(method->full_name());
+    const std::string full = PlainName(method->full_name());
     if (full == wanted || method->name() == wanted) return method;
     known.push_back(ShortName(*method));
   }
@@ -141,7 +142,7 @@ absl::StatusOr<const MethodDescriptor*> FindMethod(std::string_view name) {
 absl::StatusOr<std::string> Describe(std::string_view symbol) {
   const absl::StatusOr<const MethodDescriptor*> method = FindMethod(symbol);
   if (method.ok()) return WithMessages(**method);
-  std::string text = TypeText(Plain(symbol));
+  std::string text = TypeText(PlainName(symbol));
   if (!text.empty()) return text;
   return Unknown("symbol", symbol, {});
 }

@@ -15,7 +15,7 @@ namespace barnabas::cli {
 namespace {
 
 // Timeout of --wait without --timeout.
-constexpr absl::Duration kPatience = absl::Hours(1);
+constexpr absl::Duration kCompactionTimeout = absl::Hours(1);
 
 struct CompactFlags {
   std::string name;
@@ -47,9 +47,9 @@ absl::Status RunCompact(Session& session, const CompactFlags& flags) {
                                     flags.partitions.end());
   request.set_wait(flags.wait);
   request.set_request_id(session.RequestId());
-  ASSIGN_OR_RETURN(
-      const std::shared_ptr<client::Admin> admin,
-      flags.wait ? ConnectWithRetries(session, kPatience) : Connect(session));
+  ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
+                   flags.wait ? ConnectWithRetries(session, kCompactionTimeout)
+                              : Connect(session));
   ASSIGN_OR_RETURN(const v1::CompactTopicResponse reply,
                    admin->leaders().CompactTopic(request));
   std::vector<Outcome> outcomes;

@@ -91,7 +91,7 @@ TEST(FiguresTest, ACsvRowHasAsManyFieldsAsItsHeader) {
   const auto fields = [](const std::string& row) {
     return std::count(row.begin(), row.end(), ',');
   };
-  EXPECT_EQ(fields(CsvRow(SampleRun())), fields(CsvHeader()));
+  EXPECT_EQ(fields(CsvLineOf(SampleRun())), fields(CsvHeader()));
 }
 
 TEST(FiguresTest, TheDistributionEndsWithAllValues) {
