@@ -20,6 +20,7 @@ import tree  # noqa: E402
 _EDGE = re.compile(r'^\s*"([^"]+)"(?:\s*->\s*"([^"]+)")?\s*$')
 _PROJECT = re.compile(r'^//(broker|client|controller|metadata|proto|storage'
                       r'|tests|tools)[/:]')
+_BUNDLE = '"//tools/bazel/bundles:'
 
 GRPC = '@com_github_grpc_grpc//'
 ROCKSDB = '@com_github_facebook_rocksdb//'
@@ -43,6 +44,9 @@ def read_graph(lines):
         if not match:
             continue
         left, right = match.groups()
+        # A bundle only compiles its members, which keep their own dependencies.
+        if _BUNDLE in line:
+            continue
         graph.setdefault(left, set())
         if right:
             graph[left].add(right)
@@ -105,7 +109,8 @@ def _check_project(graph, label, layer):
 def _check_libraries(graph, label, layer):
     everything = closure(graph, label)
     folder = label[2:].split(':')[0] + '/'
-    grpc_stub = label.endswith('_grpc') and folder.startswith('proto/')
+    grpc_stub = (label.endswith(('_grpc', '_grpc_headers')) and
+                 folder.startswith('proto/'))
     if not layer.grpc and not grpc_stub:
         for dep in sorted(everything):
             if dep.startswith(GRPC):

@@ -51,6 +51,13 @@ class LayeringTest(unittest.TestCase):
         self.assertEqual(2, len(faults('//proto/types:error -> ' + _GRPC)))
         self.assertEqual(1, len(faults('//storage/log:segment -> ' + _GRPC)))
 
+    def test_a_bundle_neither_adds_nor_hides_a_dependency(self):
+        bundled = ('//proto/types:types -> //tools/bazel/bundles:base',
+                   '//tools/bazel/bundles:base -> //storage/env:env_headers')
+        self.assertEqual([], faults(*bundled))
+        self.assertEqual(2, len(faults(
+            *bundled, '//proto/types:types -> //storage/env:env')))
+
     def test_pure_code_reaches_no_threads(self):
         for library in ('@com_google_absl//absl/synchronization:'
                         'synchronization',

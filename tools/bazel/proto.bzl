@@ -10,6 +10,9 @@ load("@rules_cc//cc:defs.bzl", "cc_library")
 
 _ROOT = "proto"
 
+# Each .pb.cc has two static arrays with these names, which would clash in a unit.
+_RENAME_STATICS = r"/^static .*MigrationSchema|file_default_instances/ s/\b(schemas|file_default_instances)\b/\1_of_%s/g"
+
 def barnabas_proto(name, src, deps = [], has_service = False, visibility = None):
     """One .proto file: its messages, and its stubs if it has a service.
 
@@ -44,14 +47,14 @@ def barnabas_proto(name, src, deps = [], has_service = False, visibility = None)
         outs = [stem + ".pb.h", stem + ".pb.cc"],
         # Generated code is not held to our warnings, wherever it is included.
         cmd = ("protoc -I%s -I/usr/include --cpp_out=$(GENDIR)/%s %s/%s && " +
-               "sed -i '1i #pragma GCC system_header' $(RULEDIR)/%s.pb.h") %
-              (root, root, folder, src, stem),
+               "sed -i '1i #pragma GCC system_header' $(RULEDIR)/%s.pb.h && " +
+               "sed -i -E '%s' $(RULEDIR)/%s.pb.cc") %
+              (root, root, folder, src, stem, _RENAME_STATICS % name, stem),
     )
     cc_library(
         name = name + "_proto",
         srcs = [stem + ".pb.cc"],
         hdrs = [stem + ".pb.h"],
-        copts = ["-w"],
         strip_include_prefix = "/" + _ROOT,
         visibility = visibility,
         deps = [dep + "_proto" for dep in deps] + ["@com_google_protobuf//:protobuf"],
@@ -72,7 +75,6 @@ def barnabas_proto(name, src, deps = [], has_service = False, visibility = None)
             name = name + "_grpc",
             srcs = [stem + ".grpc.pb.cc"],
             hdrs = [stem + ".grpc.pb.h"],
-            copts = ["-w"],
             strip_include_prefix = "/" + _ROOT,
             visibility = visibility,
             deps = [

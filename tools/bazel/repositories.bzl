@@ -14,7 +14,7 @@ def _bundled_impl(ctx):
         ctx.template(
             name,
             "%s/%s/%s" % (tools, ctx.attr.folder, name),
-            {'_PROJECT = "@"': '_PROJECT = "@%s"' % Label("//:WORKSPACE").workspace_name},
+            {'PROJECT = "@"': 'PROJECT = "@%s"' % Label("//:WORKSPACE").workspace_name},
             executable = False,
         )
 
@@ -40,7 +40,22 @@ def barnabas_repositories():
         _bundled,
         name = "rules_cc",
         folder = "rules_cc",
-        files = ["BUILD", "cc/BUILD", "cc/defs.bzl", "cc/pch/BUILD", "cc/pch/pch.bzl", "cc/pch/used_packages.awk"],
+        files = [
+            "BUILD",
+            "cc/BUILD",
+            "cc/bundles.bzl",
+            "cc/concatenate.awk",
+            "cc/defs.bzl",
+            "cc/objects.bzl",
+            "cc/options.bzl",
+            "cc/pch/BUILD",
+            "cc/pch/coverage_ignorelist.txt",
+            "cc/pch/pch.bzl",
+            "cc/pch/undefined_ignorelist.txt",
+            "cc/pch/used_packages.awk",
+            "cc/table.bzl",
+            "cc/units.bzl",
+        ],
     )
 
     _declare(

@@ -5,8 +5,11 @@ wait in Bazel's queue, and the speed of those that have ended. Cached actions
 leave that queue at once. A run of tests uses the share of finished tests.
 """
 
+import functools
 import math
+import os
 import re
+from pathlib import Path
 
 # All figures are seconds on 2 cores of a Xeon at 2 GHz, with empty caches. The
 # time of a stage is the sum of two parts. More or faster cores shorten only the
@@ -15,9 +18,9 @@ STAGES = {
     'setup': (60, 0),
     'programs': (40, 800),
     'lint': (20, 30),
-    'quick, building': (30, 360),
+    'quick, building': (20, 270),
     'quick': (20, 60),
-    'optimised, building': (30, 390),
+    'optimised, building': (20, 300),
     'optimised': (60, 240),
     'full, building': (30, 570),
     'full': (180, 900),
@@ -31,6 +34,7 @@ STAGES = {
 # The mean time to compile a unit of tools/bazel/bundles, and any other file.
 UNIT_SECONDS = 35
 FILE_SECONDS = 6
+_UNIT_BYTES_PER_SECOND = 6500
 
 # An action that leaves the queue sooner counts as cached.
 _CACHED_SECONDS_MAX = 4
@@ -39,7 +43,13 @@ _ASSUMED_WORK = 3 * UNIT_SECONDS
 _ASSUMED_SHARE = 0.25
 
 
+@functools.cache
 def _cost(source: str) -> int:
+    base = Path(os.environ.get('BARNABAS_OUTPUT_BASE', '.'))
+    unit = next(base.glob(f'execroot/*/bazel-out/*/bin/{source}'), None)
+    # Generated messages are long, but compile quickly.
+    if unit and source.endswith('_unit.cc') and 'messages' not in source:
+        return FILE_SECONDS + unit.stat().st_size // _UNIT_BYTES_PER_SECOND
     return UNIT_SECONDS if '/bundles/' in source else FILE_SECONDS
 
 

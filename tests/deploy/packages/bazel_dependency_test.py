@@ -41,7 +41,7 @@ def built_objects(*words):
     run('bazel', '--batch', '--nohome_rc',
         '--host_jvm_args=-XX:TieredStopAtLevel=1',
         f'--output_user_root={folder}/bazel', 'build', '--jobs=1', *words,
-        '@barnabas//proto/barnabas/v1:error_proto', cwd=workspace)
+        '@barnabas//proto/google/rpc:error_details_proto', cwd=workspace)
     return {path.name for path in (workspace / 'bazel-bin').rglob('*.o')}
 
 
@@ -49,11 +49,13 @@ class BazelDependencyTest(unittest.TestCase):
 
     def test_example_compiles(self):
         self.assertEqual(
-            {'hello.pic.o', 'error.pb.pic.o'},
-            built_objects('--output_groups=compilation_outputs', '//:hello'))
+            {'hello.pic.o', 'error_details_0_small_unit.pic.o'},
+            built_objects('--output_groups=compilation_outputs', '//:hello',
+                          '@barnabas//tools/bazel/bundles:error_details_0_small'))
 
     def test_an_optimised_library_compiles_with_and_without_pic(self):
-        self.assertLessEqual({'error.pb.o', 'error.pb.pic.o'},
+        self.assertLessEqual({'error_details_0_small_unit.o',
+                              'error_details_0_small_unit.pic.o'},
                              built_objects('--compilation_mode=opt'))
 
 

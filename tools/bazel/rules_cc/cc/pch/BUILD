@@ -1,4 +1,5 @@
-load("//cc:defs.bzl", "CLANG_OPTIONS", "GENERATED_MESSAGES", "PIC_OPTIONS", "PLAIN_OPTIONS", "TEST_OPTIONS")
+load("//cc:options.bzl", "CLANG_OPTIONS", "LEVELS", "level_options")
+load("//cc:units.bzl", "PROJECT")
 load(":pch.bzl", "precompiled_header")
 
 package(default_visibility = ["//visibility:public"])
@@ -19,6 +20,22 @@ config_setting(
     define_values = {"fuzzer": "yes"},
 )
 
+config_setting(
+    name = "sanitized_with_libraries",
+    define_values = {
+        "fuzzer": "yes",
+        "sanitize_libraries": "yes",
+    },
+)
+
+cc_library(
+    name = "ignorelists",
+    textual_hdrs = select({
+        ":sanitized": glob(["*_ignorelist.txt"]),
+        "//conditions:default": [],
+    }),
+)
+
 exports_files(["used_packages.awk"])
 
 # Bazel does not track the headers in /usr. This file is an input of the
@@ -33,7 +50,7 @@ genrule(
     cmd = "awk -f $(location used_packages.awk) $(location @dpkg//:status) | sort > $@",
 )
 
-# The precompiled headers of the layers; ../defs.bzl selects one. They contain
+# The precompiled headers of the layers; ../units.bzl selects one. They contain
 # only headers that many files include anyway.
 PLAIN = [
     "algorithm",
@@ -102,36 +119,21 @@ TEST = [
     "gtest/gtest.h",
 ]
 
-precompiled_header(
-    name = "plain",
-    copts = CLANG_OPTIONS + PIC_OPTIONS + PLAIN_OPTIONS,
-    headers = PLAIN,
-)
+GENERATED_MESSAGES = [
+    PROJECT + "//proto/%s:all_messages" % package
+    for package in ("barnabas/internal/v1", "barnabas/v1", "google/rpc")
+]
 
-precompiled_header(
-    name = "plain_test",
-    testonly = True,
-    copts = CLANG_OPTIONS + PIC_OPTIONS + TEST_OPTIONS,
-    headers = PLAIN + TEST,
-)
+LAYERS = {
+    "plain": PLAIN,
+    "protobuf": PLAIN + MESSAGES,
+    "rpc": PLAIN + MESSAGES + RPC,
+}
 
-precompiled_header(
-    name = "protobuf",
-    copts = CLANG_OPTIONS + PIC_OPTIONS,
-    headers = PLAIN + MESSAGES,
-)
-
-precompiled_header(
-    name = "rpc",
-    copts = CLANG_OPTIONS + PIC_OPTIONS,
-    headers = PLAIN + MESSAGES + RPC,
-    messages = GENERATED_MESSAGES,
-)
-
-precompiled_header(
-    name = "rpc_test",
-    testonly = True,
-    copts = CLANG_OPTIONS + PIC_OPTIONS + TEST_OPTIONS,
-    headers = PLAIN + MESSAGES + RPC + TEST,
-    messages = GENERATED_MESSAGES,
-)
+[precompiled_header(
+    name = layer + "_" + level,
+    testonly = level == "test",
+    copts = CLANG_OPTIONS + level_options(layer, level),
+    headers = headers + (TEST if level == "test" else []),
+    messages = GENERATED_MESSAGES if layer == "rpc" else [],
+) for layer, headers in LAYERS.items() for level in LEVELS]
