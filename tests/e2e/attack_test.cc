@@ -98,13 +98,12 @@ class Attack : public testing::Test {
   }
 
   void SetUp() override {
-    ASSERT_TRUE(Eventually([] { return IsServed(others_); }));
+    ASSERT_TRUE(IsServed(others_));
     ForgetPeak();
     resident_ = Resident();
   }
   void TearDown() override {
-    EXPECT_TRUE(Eventually([] { return IsServed(others_); }))
-        << "an earlier client";
+    EXPECT_TRUE(IsServed(others_)) << "an earlier client";
     EXPECT_TRUE(IsServed(cluster_->Dial())) << "a new client";
     EXPECT_TRUE(Eventually([&] {
       return Resident() < resident_ + kKeptBytesMax;
@@ -119,7 +118,7 @@ class Attack : public testing::Test {
   }
 
   // Whether a record can be produced and consumed.
-  static bool IsServed(const std::shared_ptr<grpc::Channel>& channel) {
+  static bool IsServedAtOnce(const std::shared_ptr<grpc::Channel>& channel) {
     v1::ProduceRequest produce;
     v1::ProduceBatch* batch = produce.add_batches();
     batch->mutable_topic()->set_name("t");
@@ -145,6 +144,12 @@ class Attack : public testing::Test {
            polled.partitions(0).structured().records(0).value() == "mine";
   }
 
+  // Like a client, it repeats what was refused. On a busy machine, the broker
+  // may be fenced for a moment.
+  static bool IsServed(const std::shared_ptr<grpc::Channel>& channel) {
+    return Eventually([&] { return IsServedAtOnce(channel); });
+  }
+
   // Runs all attacks concurrently. Other clients must be served until the last
   // one ends.
   static void ServeDuring(std::vector<std::function<void()>> attacks) {
@@ -162,9 +167,7 @@ class Attack : public testing::Test {
     int served = 0;
     while (running > 0) {
       const absl::Duration asked = clock.Monotonic();
-      // Like a client, it repeats what was refused. On a busy machine, the
-      // broker may be fenced for a moment.
-      EXPECT_TRUE(Eventually([] { return IsServed(others_); }));
+      EXPECT_TRUE(IsServed(others_));
       slowest = std::max(slowest, clock.Monotonic() - asked);
       ++served;
     }

@@ -31,7 +31,7 @@ class Relay(socketserver.ThreadingTCPServer):
         # What happens to a plain socket: 'pass', 'close' or 'ignore'.
         self.policy = 'pass'
         self.returned = collections.defaultdict(bytearray)
-        self.sockets = []
+        self.connections = collections.defaultdict(list)
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def finish_request(self, request, client_address):
@@ -42,20 +42,19 @@ class Relay(socketserver.ThreadingTCPServer):
                 while self.policy == 'ignore' and request.recv(4096):
                     pass
                 return
-            if plain:
-                self.sockets.append(request)
+            protocol = 'socket' if plain else 'call'
+            self.connections[protocol].append(request)
             with socket.create_connection((HOST, self.port)) as server:
                 while True:
                     source = select.select([request, server], [], [])[0][0]
                     if not (data := source.recv(65536)):
                         return
                     if source is server:
-                        self.returned['socket' if plain else 'call'] += data
+                        self.returned[protocol] += data
                     (request if source is server else server).sendall(data)
 
-    def cut(self):
-        sockets, self.sockets = self.sockets, []
-        for each in sockets:
+    def cut(self, protocol='socket'):
+        for each in self.connections.pop(protocol, []):
             with contextlib.suppress(OSError):
                 each.shutdown(socket.SHUT_RDWR)
 
@@ -85,9 +84,18 @@ class PlaintextTest(unittest.TestCase):
         return {name for name, data in self.relay.returned.items()
                 if len(data) > len(VALUE)}
 
+    def copies_on_sockets(self):
+        """Ends the calls of followers whose socket has taken too long."""
+        if self.copy() == {'socket'}:
+            return True
+        self.assertIn('no answer within a second',
+                      ''.join(map(self.cluster.log, self.cluster.brokers)))
+        self.relay.cut('call')
+        return False
+
     def test_records_move_to_a_new_socket_or_to_the_call(self):
         for _ in range(2):
-            self.assertEqual(self.copy(), {'socket'})
+            wait_for('copies on sockets', self.copies_on_sockets, PATIENCE_S)
             self.assertEqual(b'visible value' in self.relay.returned['socket'],
                              not self.mode)
             self.relay.cut()
