@@ -9,7 +9,7 @@ partition may have two owners, no commit may be lost and no record skipped. A
 combination counts only if the fault had an effect and at least 1,000 commits
 were acknowledged.
 
-Without options, it runs 2 combinations, which the seed chooses.
+Without options, it runs 3 combinations, of which one changes with the commit.
 """
 
 import contextlib
@@ -21,7 +21,7 @@ import time
 
 import combinations
 import group_history
-from harness import machines, rotation
+from harness import machines
 from harness.commands import wait_for
 from harness.machines import BROKERS, PATIENCE, say
 from harness.namespaces import Trouble, run
@@ -49,7 +49,7 @@ FAULTS_BY_ROLE = {
 }
 COMBINATIONS = [(fault, role) for role, faults in FAULTS_BY_ROLE.items()
                 for fault in faults]
-FREQUENT = [('kill', 'coordinator'), ('pause', 'member')]
+ALWAYS = [('kill', 'coordinator'), ('pause', 'member')]
 
 
 class Group:
@@ -266,9 +266,8 @@ def run_combination(fault, role, seed, folder, programs):
 
 
 def combinations_of_seed(seed):
-    others = [each for each in COMBINATIONS if each not in FREQUENT]
-    return [*rotation.share(FREQUENT, seed=seed),
-            *rotation.share(others, seed=seed)]
+    others = [each for each in COMBINATIONS if each not in ALWAYS]
+    return [*ALWAYS, others[seed % len(others)]]
 
 
 if __name__ == '__main__':

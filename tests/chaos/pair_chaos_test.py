@@ -8,7 +8,7 @@ cluster. The checkers must find no anomaly, work whose partitions are available
 must make progress, and the cluster must not be healthy while other work waits.
 An odd seed reverses the order in which the two conditions begin.
 
-Without options, it runs the pairs in FIXED.
+Without options, it runs the pair in FIXED that the seed chooses.
 """
 
 import concurrent.futures
@@ -18,6 +18,7 @@ import random
 import time
 
 import combinations
+from harness import rotation
 from harness.commands import PULSE, wait_for
 from harness.machines import BROKERS, say
 from harness.namespaces import Trouble
@@ -135,4 +136,5 @@ def run_pair(first, second, seed, folder, programs):
 
 if __name__ == '__main__':
     installed.skip_unless('go', 'java')
-    combinations.main(__doc__, PAIRS, lambda _: FIXED, run_pair)
+    combinations.main(__doc__, PAIRS,
+                      lambda seed: rotation.share(FIXED, seed=seed), run_pair)

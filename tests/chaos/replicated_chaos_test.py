@@ -9,7 +9,7 @@ nodes with this role. Every acknowledged record must be read once and in order.
 Then all replicas must be in sync and equal. A combination counts only if the
 fault had an effect and at least 20,000 records were acknowledged.
 
-Without options, it runs 2 combinations, which the seed chooses.
+Without options, it runs kill/leader, and 2 combinations that the seed chooses.
 """
 
 import random
@@ -38,6 +38,10 @@ PATIENCE_S = 120
 LOAD_S_MAX = 600
 # After a fault of the network, partitions should be writable within this time.
 WRITABLE_AIM_S = 5
+ALWAYS = ('kill', 'leader')
+# Has no common divisor with the number of combinations, so that the seeds
+# select different faults and roles.
+STRIDE = 11
 VERDICT = re.compile(r'verified: (\d+) acknowledged, (\d+) read, (\d+) lost, '
                      r'(\d+) doubled, (\d+) out of order')
 PAUSE = re.compile(r'(\d+) errors, longest pause (\d+) ms')
@@ -168,8 +172,9 @@ def run_combination(fault, role, seed, folder, programs):
 
 
 def combinations_of_seed(seed):
-    return [*rotation.share(COMBINATIONS, seed=seed),
-            *rotation.share(state_faults.COMBINATIONS, seed=seed)]
+    others = [each for each in COMBINATIONS if each != ALWAYS]
+    return [ALWAYS, *rotation.share(others, seed=seed * STRIDE),
+            *rotation.share(state_faults.COMBINATIONS, seed=seed * STRIDE)]
 
 
 if __name__ == '__main__':

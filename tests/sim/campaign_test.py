@@ -2,7 +2,7 @@
 
     campaign_test.py CAMPAIGN SIMULATOR COUNT
 
-The seeds are 1 to COUNT. Some events occur once in hundreds of seeds, so only a
+The others are 1 to COUNT. Some events occur once in hundreds of seeds, so only a
 run with BARNABAS_ALL_CASES=1 checks that every kind of event has occurred.
 """
 
@@ -17,7 +17,13 @@ from harness import rotation
 
 TURNS = 20
 # These seeds have found bugs of the product.
-REGRESSIONS = {'replication': {349}, 'transactions': {430}}
+REGRESSIONS = {
+    'groups': {4102, 47803},
+    'queues': {236, 1718, 2040, 2163, 8331, 9270, 9427, 31190, 78525},
+    'replication': {349, 654, 34903688},
+    'tiered': {2052, 7864},
+    'transactions': {430, 2390},
+}
 
 
 def recorded_seeds(simulator):
@@ -47,7 +53,7 @@ def main(campaign, simulator, count):
     # Odd and even seeds may have different workloads, so they rotate apart.
     share = [*rotation.share(seeds[::2], TURNS),
              *rotation.share(seeds[1::2], TURNS)]
-    chosen = recorded_seeds(simulator).intersection(seeds).union(share)
+    chosen = recorded_seeds(simulator).union(share)
     summaries = {seed: simulate(campaign, simulator, seed)
                  for seed in sorted(chosen)}
     assert summaries[share[0]] == simulate(campaign, simulator, share[0]), (
