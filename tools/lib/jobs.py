@@ -2,8 +2,9 @@
 
     jobs.py [BAZEL-OPTION…]
 
-The last --jobs of ~/.bazelrc and the options decides. Without one, the answer
-is the number of cores that the memory and the limits of the cgroups allow.
+The last --jobs or --local_cpu_resources of ~/.bazelrc and the options decides.
+Without one, the answer is the number of cores that the memory and the limits of
+the cgroups allow.
 """
 
 import math
@@ -55,7 +56,8 @@ def allowed(cores: int, root: Path = Path('/')) -> int:
 
 
 def requested(cores: int, options: str) -> int | None:
-    values = re.findall(r'(?:^|\s)(?:--jobs|-j)[= ]+["\']?([^\s"\']*)', options)
+    values = re.findall(r'(?:^|\s)(?:--jobs|-j|--local_cpu_resources)'
+                        r'[= ]+["\']?([^\s"\']*)', options)
     if not values or values[-1] == 'auto':
         return None
     if re.fullmatch(r'[1-9]\d*', values[-1]):

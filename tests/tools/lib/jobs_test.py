@@ -39,6 +39,7 @@ class JobsTest(unittest.TestCase):
 
     def test_last_option_decides(self):
         for options, count in (('--jobs=3 -j 5', 5), ('--jobs HOST_CPUS*.5', 8),
+                               ('--local_cpu_resources=1', 1),
                                ('-j 2 --jobs=auto', None), ('-j auto-1', 15),
                                ('--local_test_jobs=1', None)):
             self.assertEqual(count, jobs.requested(16, options))

@@ -6,6 +6,10 @@ Code has one of three levels. "fast" and "small" differ only in optimised builds
 
 LEVELS = ["fast", "small", "test"]
 
+# On arm64, -Oz would also move common instructions into new functions. Clang 14
+# can write wrong unwind tables for them, which breaks exceptions and stack traces.
+_SMALL_OPTIONS = ["-Oz", "-mllvm", "-enable-machine-outliner=never"]
+
 # With -c opt, Bazel compiles a source with and without -fPIC, but a precompiled
 # header fits only one of the two.
 _PIC_OPTIONS = select({
@@ -61,7 +65,7 @@ def level_options(layer, level):
     if level == "test":
         return _PIC_OPTIONS + ["-O0", "-U_FORTIFY_SOURCE"]
     return _PIC_OPTIONS + select({
-        "@rules_cc//cc/pch:optimised": ["-Oz"] if level == "small" else [],
+        "@rules_cc//cc/pch:optimised": _SMALL_OPTIONS if level == "small" else [],
         "//conditions:default": [],
     }) + select({
         # This code contains the loops over bytes and records.
