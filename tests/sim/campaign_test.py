@@ -2,7 +2,7 @@
 
     campaign_test.py CAMPAIGN SIMULATOR COUNT
 
-The others are 1 to COUNT. Some events occur once in hundreds of seeds, so only a
+The others are 1 to COUNT. Some events occur once in hundreds of seeds. Only a
 run with BARNABAS_ALL_CASES=1 checks that every kind of event has occurred.
 """
 
