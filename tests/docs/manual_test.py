@@ -2,7 +2,7 @@
 
     manual_test.py BARNABAS BROKER CONTROLLER [PAGE…]
 
-Without a page, it follows all pages in the order of docs/README.md.
+Without a page, it follows the pages in the order of docs/README.md.
 """
 
 import compileall
@@ -14,8 +14,8 @@ import unittest
 import zipfile
 from pathlib import Path
 
-from harness import pages
-from harness.commands import prepare, run
+from harness import pages, rotation
+from harness.commands import output, prepare, run
 
 ROOT = Path.cwd()
 CLIENTS = Path.home() / '.cache/barnabas/clients'
@@ -35,6 +35,14 @@ EXCLUDED = {
     'docs/kubernetes.md': 'Kubernetes (tests/deploy/kubernetes)',
     'docs/mirrormaker.md': 'a Kafka cluster (tests/kafka/systems)',
 }
+# These guides start several clusters of their own. The main paths of their
+# features are in tests/remote, tests/e2e and tests/deploy/suites.
+ROTATING = ('docs/backup.md', 'docs/disk-copies.md', 'docs/testing.md')
+# Reading the shared state starts ten programs. The test reads it after a page
+# with such a command, and after the last page.
+CHANGES_STATE = re.compile(
+    r'\$ .*barnabas (dev (?!run|status)|broker|context|quota|security'
+    r'|config \w+ (cluster|broker))')
 
 
 def text_of(page: str) -> str:
@@ -57,6 +65,11 @@ def can_run(page: str) -> bool:
         for example in pages.examples(text_of(page)))
 
 
+def chosen_pages() -> list[str]:
+    left_out = set(ROTATING) - set(rotation.share(ROTATING))
+    return [page for page in guides() if can_run(page) and page not in left_out]
+
+
 def install_package(home: Path) -> None:
     """Stands for `pip install ./client/python`, which needs a network."""
     (home / 'bin/python3').symlink_to(sys.executable)
@@ -75,7 +88,9 @@ def install_libraries(home: Path) -> None:
         with zipfile.ZipFile(wheel) as archive:
             archive.extractall(site)
     pytest = home / 'bin/pytest'
-    pytest.write_text('#!/bin/sh\nexec python3 -m pytest "$@"\n')
+    # Under Bazel, only the first call compiles pytest.
+    keep = 'PYTHONDONTWRITEBYTECODE= ' if 'TEST_SRCDIR' in os.environ else ''
+    pytest.write_text(f'#!/bin/sh\n{keep}python3 -m pytest "$@"\n')
     pytest.chmod(0o755)
     os.environ['PYTHONPATH'] += (
         f':{site}:{CLIENTS}/arrow:{CLIENTS}/serializers')
@@ -85,7 +100,7 @@ def install_libraries(home: Path) -> None:
 def shared_state() -> dict[str, str]:
     """Returns what each page must leave as it found it."""
     run('barnabas cluster health --exit-when-healthy --timeout 60s')
-    return {command: run('barnabas ' + command).stdout for command in (
+    return {command: output('barnabas', *command.split()) for command in (
         'cluster id', 'broker list --columns ID,STATE', 'quota list',
         'config list cluster', 'security whoami -o name',
         *(f'config list broker/{broker}' for broker in (100, 101, 102)),
@@ -99,7 +114,8 @@ class ManualTest(unittest.TestCase):
     def test_pages_work_one_after_another(self) -> None:
         self.addCleanup(run, 'barnabas dev stop', check=False)
         state = None
-        for page in sys.argv[4:] or filter(can_run, guides()):
+        chosen = sys.argv[4:] or chosen_pages()
+        for page in chosen:
             # These two pages start their clusters themselves. The cluster of
             # the tutorial stays for all later pages.
             if state is None and page not in (README, TUTORIAL):
@@ -112,7 +128,8 @@ class ManualTest(unittest.TestCase):
             print(f'{page}: {time.monotonic() - begin:.1f} s', flush=True)
             if page == TUTORIAL:
                 state = shared_state()
-            elif page != README:
+            elif page != README and (rotation.ALL_CASES or page == chosen[-1] or
+                                     CHANGES_STATE.search(text_of(page))):
                 self.assertEqual(state, shared_state(), f'after {page}')
 
 

@@ -6,8 +6,6 @@ import tempfile
 import urllib.parse
 
 from selenium import webdriver
-from selenium.common import StaleElementReferenceException
-from selenium.webdriver import Keys
 from selenium.webdriver.chrome.service import Service
 
 from harness.commands import wait_for
@@ -15,9 +13,20 @@ from harness.commands import wait_for
 # An open dialog hides the rest of the page from the keyboard.
 _FIND = """
 const [selector, text] = arguments;
-return [...(document.querySelector('dialog[open]') ?? document)
-  .querySelectorAll(selector)].find(each => !text || each.textContent === text)
+const found = [...(document.querySelector('dialog[open]') ?? document)
+  .querySelectorAll(selector)].find(each => !text || each.textContent === text);
 """
+# Hidden and disabled controls do not take the focus.
+_FOCUS = _FIND + """
+found?.focus();
+found?.select?.();
+return found === document.activeElement && found.localName;
+"""
+# Chromium loads parts of its window as web pages, also in headless mode.
+_UNUSED_FEATURES = (
+    'InitialWebUI,PreloadTopChromeWebUI,SpareRendererForSitePerProcess,'
+    'WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,WebUIOmniboxPopup,'
+    'WebUIReloadButton,WebUIToolbar')
 
 
 class Browser:
@@ -36,6 +45,10 @@ class Browser:
         for flag in ('headless', 'no-sandbox', 'disable-gpu', 'no-proxy-server',
                      'disable-dev-shm-usage', 'hide-scrollbars',
                      'window-size=1280,900', 'disable-component-update',
+                     'disable-extensions', 'disable-software-rasterizer',
+                     'in-process-gpu', 'force-prefers-reduced-motion',
+                     'enable-features=NetworkServiceInProcess2',
+                     'disable-features=' + _UNUSED_FEATURES,
                      'host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'):
             options.add_argument('--' + flag)
         options.ignore_local_proxy_environment_variables()
@@ -74,25 +87,34 @@ class Browser:
     def see(self, text, selector='body'):
         self._wait(text, lambda: text in self.text(selector))
 
-    def find(self, selector, text=''):
+    def _poll(self, script, selector, text=''):
         return self._wait(f'{selector} {text}', lambda:
-                          self.driver.execute_script(_FIND, selector, text))
+                          self.driver.execute_script(script, selector, text))
+
+    def find(self, selector, text=''):
+        return self._poll(_FIND + 'return found', selector, text)
+
+    def _enter(self):
+        self.driver.execute_cdp_cmd('Input.dispatchKeyEvent', {
+            'type': 'keyDown', 'key': 'Enter', 'text': '\r',
+            'windowsVirtualKeyCode': 13})
 
     def press(self, text, selector='button, a'):
-        def attempt():
-            try:
-                self.find(selector, text).send_keys(Keys.ENTER)
-            except StaleElementReferenceException:
-                return False
-            return True
-        self._wait(text, attempt)
+        self._poll(_FOCUS, selector, text)
+        self._enter()
 
     def fill(self, **values):
+        """Enters each line at once, because single keys are expensive."""
         for name, value in values.items():
-            control = self.find(f'[name={name}]')
-            if control.tag_name != 'select':
-                control.send_keys(Keys.CONTROL, 'a', Keys.NULL, Keys.DELETE)
-            control.send_keys(value)
+            if self._poll(_FOCUS, f'[name={name}]') == 'select':
+                self.find(f'[name={name}]').send_keys(value)
+                continue
+            for number, line in enumerate(value.split('\n')):
+                if number:
+                    self._enter()
+                if line or not number:
+                    self.driver.execute_cdp_cmd('Input.insertText',
+                                                {'text': line})
 
     def rows(self):
         """Returns the texts of the cells in the first table."""

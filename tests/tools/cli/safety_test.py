@@ -7,6 +7,7 @@ import subprocess
 
 import programs
 from harness.commands import ask, run
+from harness.rotation import ALL_CASES
 from mirror import sources
 
 CONTEXTS = pathlib.Path('.config/barnabas/contexts.yaml')
@@ -83,7 +84,7 @@ def setUpModule():
 
 
 def commands_with_dry_run(path=''):
-    text = run(f'barnabas {path} --help').stdout
+    text = run(['barnabas', *path.split(), '--help']).stdout
     if '\nAlso: --dry-run' in text:
         yield path.strip()
     listed = text.partition('\nCommands:\n')[2].partition('\n\n')[0]
@@ -93,12 +94,16 @@ def commands_with_dry_run(path=''):
                 f'{path} {line.split()[0].rstrip(",")}')
 
 
+def files():
+    return {path: path.is_file() and hashlib.sha256(path.read_bytes()).digest()
+            for top in pathlib.Path().iterdir()
+            if not top.name.startswith(('data', 'bin', 'source-'))
+            for path in (top, *top.rglob('*'))}
+
+
 def state():
-    files = {path: path.is_file() and hashlib.sha256(path.read_bytes()).digest()
-             for path in pathlib.Path().rglob('*')
-             if not path.parts[0].startswith(('data', 'bin', 'source-'))}
     # `topic list` has the metadata version, which each change of a rule raises.
-    return (files, ask('topic list'), ask('broker list')['brokers'][0]['state'],
+    return (ask('topic list'), ask('broker list')['brokers'][0]['state'],
             ask('topic offsets t'), ask('group offsets export g'),
             ask('config describe topic/t'), ask('queue list'),
             ask('queue describe q'), ask('queue dead q'))
@@ -119,7 +124,7 @@ class DryRunTest(programs.ProgramTest):
                 '--accept all')
         run('barnabas mirror run m -e && '
             'barnabas mirror promote m moved --unfenced --yes')
-        before = state()
+        files_before, before = files(), state()
         for command, words in CHANGES.items():
             with self.subTest(command):
                 words = words.replace('NODE', 'data/controller-1/node.yaml')
@@ -127,7 +132,11 @@ class DryRunTest(programs.ProgramTest):
                 done = run(f'barnabas {command} {words} --dry-run --yes',
                            check=False)
                 self.assertNotIn(done.returncode, (2, 70), done)
-                self.assertEqual(before, state())
+                self.assertEqual(files_before, files())
+                # This names the command, but starts eight programs.
+                if ALL_CASES:
+                    self.assertEqual(before, state())
+        self.assertEqual(before, state())
 
     def test_an_existing_context_is_kept(self):
         before = CONTEXTS.read_text()

@@ -151,10 +151,11 @@ class ScreensTest(dev_cluster.ClusterTest):
         send_parcels()
         work_on_emails()
         run('barnabas consume orders -g billing -e')
+        send_orders(chance)
 
         def load():
             for _ in range(1000):
-                if not ended.wait(0.5):
+                if not ended.wait(0.5 if FOLDER else 5):
                     send_orders(chance)
 
         pool = self.enterContext(concurrent.futures.ThreadPoolExecutor())

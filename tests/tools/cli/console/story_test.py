@@ -13,6 +13,7 @@ from harness import dev_cluster
 from harness.browser import Browser
 from harness.commands import PATIENCE_S, ask, run, wait_for
 from harness.console import Console
+from harness.rotation import ALL_CASES, share
 from harness.sql_topics import consume, produce, produce_malformed
 
 MARKUP = '<img src=x onerror=alert(1)>'
@@ -44,7 +45,7 @@ class StoryTest(dev_cluster.ClusterTest):
         self.page.fill(**values)
         if values:
             self.page.press('Preview')
-        command = self.page.find('.command code').text
+        command = self.page.find('.command code').get_property('innerText')
         self.page.press('', '.primary')
         wait_for('the change', lambda: not self.page.text('dialog'))
         return command
@@ -141,13 +142,14 @@ class StoryTest(dev_cluster.ClusterTest):
         saved = page.download('Download all', 'exact.jsonl').decode()
         self.assertEqual(run(page.text('.command code')).stdout, saved)
         run('barnabas produce copy -f json', feed=saved)
+        copies = []
         for offset in range(4):
             page.go(view='record', topic='exact', partition=0, offset=offset)
-            run(self.change('Send again', topic='copy'))
-            run(self.change('Edit and send', topic='copy'))
+            for button in share(('Send again', 'Edit and send'), shift=offset):
+                run(self.change(button, topic='copy'))
+                copies += [original[offset]] * 2
         self.assertEqual([[MARKUP, MARKUP]], page.rows())
-        self.assertEqual(original + [each for each in original for _ in '1234'],
-                         contents('copy'))
+        self.assertEqual(original + copies, contents('copy'))
         page.go(view='record', topic='exact', partition=0, offset=0)
         page.see('{\n  "n": 18446744073709551615,\n  "n": 1.10,\n  "e": {}\n}')
         page.go(view='sql', statement='SELECT _value, 9007199254740993 n '
@@ -216,19 +218,23 @@ class StoryTest(dev_cluster.ClusterTest):
         run('barnabas topic create typed -p 3')
         produce('typed', [{'key': stored, 'value': stored}
                           for _, stored, _ in cases], '-p', '2')
-        for kind, _, text in cases:
+        for kind, _, text in share(cases, 3):
             page.go(view='topic', topic='typed', keyAs=kind, valueAs=kind,
                     match='key', search=text)
             self.assertEqual([[text, text]], [row[3:] for row in page.rows()])
             page.press('', 'tbody a')
             page.find('pre', text)
             self.change('Edit and send', value=text)
-        self.assertEqual(contents('typed')[:6] * 2, contents('typed', '-p2'))
+        original = contents('typed')[:6]
+        self.assertEqual(original + share(original, 3),
+                         contents('typed', '-p2'))
         produce('typed', [{'key': str(name), 'value': 'abc'}])
         page.go(view='topic', topic='typed', keyAs='uuid', match='key',
                 search=str(name).upper())
-        page.see('3 found')
-        self.assertEqual(3, run(page.text('.command code')).stdout.count('\n'))
+        found = 2 + share(cases, 3).count(cases[-1])
+        page.see(f'{found} found')
+        self.assertEqual(found,
+                         run(page.text('.command code')).stdout.count('\n'))
         page.fill(valueAs='Long')
         page.see('not Long (8 bytes) abc')
         page.fill(keyAs='Short', search='32768\n')
@@ -243,10 +249,11 @@ class StoryTest(dev_cluster.ClusterTest):
         self.page.driver.get_log('browser')
 
     def test_a_value_of_30_mib_is_cut_and_downloaded(self):
-        value = 'ä123456\n'.encode() * (30 * 2**20 // 9)
+        line = ('ä' + '123456' * (1 if ALL_CASES else 16) + '\n').encode()
+        value = line * (30 * 2**20 // len(line))
         run('barnabas topic create large -r 1 -c max.message.bytes=33000000 && '
             'barnabas produce large -D END', feed=value.decode())
-        # No script runs while the browser lays out 116,000 lines.
+        # No script runs while the browser lays out up to 116,000 lines.
         self.page.driver.set_script_timeout(2 * PATIENCE_S)
         self.page.go(view='record', topic='large', partition=0, offset=0)
         self.page.find('.badge', 'only the first 1 MiB is shown')
@@ -274,10 +281,11 @@ class StoryTest(dev_cluster.ClusterTest):
         self.page.see('Brokers running')
         driver.get_log('browser')
 
-    def test_one_record_of_a_million_is_found_and_sent_again(self):
+    def test_one_record_of_many_is_found_and_sent_again(self):
         page, driver = self.page, self.page.driver
         # Programs with a sanitizer need minutes for a million records.
-        half = 50_000 if 'BARNABAS_SANITIZER' in os.environ else 500_000
+        million = ALL_CASES and 'BARNABAS_SANITIZER' not in os.environ
+        half = 500_000 if million else 50_000
         run(f'barnabas topic create big -p 6 && seq {half} | barnabas produce '
             'big && echo wanted | barnabas produce big -H trace=4711 && '
             f'seq {half - 1} | barnabas produce big')

@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import sys
 from typing import Any
 
@@ -93,29 +94,32 @@ class DuckdbTest(dev_cluster.ClusterTest):
                     {'price': price, 'paid': int(row['paid'])}))
         run(f'barnabas produce {topic} -f csv < {self.file}')
 
-    def check(self, topic: str, may_warn: bool = False) -> None:
-        for query in QUERIES:
-            done = run(
-                ['barnabas', 'sql', '-ojson', f'--table=t={topic}', query])
-            if may_warn and 'warning: ' in done.stderr:
-                continue
+    def check(self, topic: str, queries: list[str],
+              may_warn: bool = False) -> None:
+        done = run(['barnabas', 'sql', '-ojson', f'--table=t={topic}'],
+                   feed=';'.join(queries))
+        if may_warn and 'warning: ' in done.stderr:
+            return
+        self.assertEqual('', done.stderr)
+        results = re.findall(r'(?ms)^\[.*?^\]', done.stdout)
+        for query, rows in zip(queries, results, strict=True):
             with self.subTest(query):
-                self.assertEqual('', done.stderr)
                 self.assertEqual(
                     comparable(self.oracle.sql(query).fetchall()),
-                    comparable(row.values() for row in json.loads(done.stdout)))
+                    comparable(row.values() for row in json.loads(rows)))
 
     def test_json_gives_equal_answers_without_warnings(self) -> None:
         run(f'barnabas produce lines < {self.file}')
-        self.check('lines')
+        self.check('lines', QUERIES)
 
     def test_csv_gives_equal_answers_without_warnings(self) -> None:
         self.produce_csv('cells', as_spreadsheet=False)
-        self.check('cells')
+        self.check('cells', QUERIES)
 
     def test_a_spreadsheet_gives_equal_answers_or_warnings(self) -> None:
         self.produce_csv('sheet', as_spreadsheet=True)
-        self.check('sheet', may_warn=True)
+        for query in QUERIES:
+            self.check('sheet', [query], may_warn=True)
 
 
 if __name__ == '__main__':

@@ -17,10 +17,12 @@ import subprocess
 
 from harness import dev_cluster
 from harness.commands import output, run, wait_for
+from harness.rotation import ALL_CASES
 from harness.seed import SEED
 from harness.sql_topics import consume, produce, produce_malformed, query
 
 START_MS = 1_767_225_600_000
+QUERIES = int(os.environ.get('QUERIES', 100 if ALL_CASES else 25))
 
 
 def time_text(ms):
@@ -112,11 +114,11 @@ class SqlTest(dev_cluster.ClusterTest):
         produce('r', random_records(chance, 300), '--transactional-id', 'r')
         self.assertLess(len(consume('r')), 450)
         reference = reference_of('r')
-        for _ in range(int(os.environ.get('QUERIES', 100)) // 50):
+        for _ in range(QUERIES // 25):
             # The + hides the condition from the virtual table.
             statements = [
                 each.replace('{', opening).replace('}', ')')
-                for each in [random_query(chance) for _ in range(50)]
+                for each in [random_query(chance) for _ in range(25)]
                 for opening in ('(', '+(')]
             results = re.findall(r'(?ms)^\[.*?^\]', output(
                 'barnabas', 'sql', '-o', 'json', feed=';'.join(statements)))

@@ -9,6 +9,7 @@ import subprocess
 
 from harness import dev_cluster
 from harness.commands import ask, run, wait_for
+from harness.rotation import ALL_CASES
 from harness.sql_topics import consume, produce, query
 from harness.view_kills import check_totals, stored
 
@@ -62,7 +63,7 @@ class ViewTest(dev_cluster.ClusterTest):
         self.assertEqual(before, table(name))
 
     def test_totals_survive_kills(self):
-        self.assertGreater(len(check_totals(15)), 100)
+        self.assertGreater(len(check_totals(15 if ALL_CASES else 5)), 100)
 
     def test_format_1_resumes_and_repeats_no_change(self):
         send('golden', 'aa')
