@@ -101,12 +101,14 @@ def _go_program():
     program = new_folder('go') / 'driver'
     # Only the first of several tests compiles and links, because Go keeps a
     # program that is up to date. Without optimisation, it compiles faster.
-    with open(installed.GO_DRIVER.with_suffix('.lock'), 'wb') as lock:
+    # tests/client/examples takes this lock too.
+    with open(installed.GO_BUILD_CACHE.with_suffix('.lock'), 'wb') as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         subprocess.run(_with_tools(
             'go', f'GOMODCACHE={installed.GO_MODULES}',
             f'GOCACHE={installed.GO_BUILD_CACHE}', 'GOPROXY=off',
-            'CGO_ENABLED=0', 'go', 'build', '-trimpath', '-buildvcs=false',
+            'CGO_ENABLED=0', 'GOGC=off', 'GOMEMLIMIT=1GiB', 'go', 'build',
+            '-trimpath', '-buildvcs=false', '-ldflags=-s',
             '-gcflags=all=-N -l -dwarf=false', '-o', installed.GO_DRIVER),
             cwd=_DRIVERS / 'go', check=True, timeout=_BUILD_S_MAX)
         # A test of another checkout may replace the shared program.

@@ -32,7 +32,7 @@ fetch_go-test() { fetch_modules "$ROOT/client/examples/go-test"; }
 # fetch_maven ARGUMENT…: what Maven needs for this command. Without the _remote
 # files, it uses the libraries whatever mirror they came from.
 fetch_maven() {
-  MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" \
+  MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC" \
     mvn -B -q "-Dmaven.repo.local=$PWD/repository" "$@" &&
     find repository -name _remote.repositories -delete
 }

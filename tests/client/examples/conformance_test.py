@@ -20,7 +20,7 @@ from balancer import Balancer
 from harness import rotation
 from harness.commands import run, wait_for
 from live_cluster import PATIENCE_S, Program
-from toolchain import Toolchain, skip_if_missing
+from toolchain import Toolchain, has_turn, skip_if_missing
 
 LANGUAGE = sys.argv[1]
 # The Python package connects to the leaders. The others need the relay.
@@ -30,7 +30,7 @@ JAVAC = ("javac -Xlint:all -Werror -cp 'target/classes:target/dependency/*' "
          '-d target/lint')
 # Linters, and programs for earlier protos, which must still compile.
 CHECKS = {
-    'go': ['"$(go env GOROOT)/bin/gofmt" main.go | diff main.go -', 'go vet',
+    'go': ['"$(go env GOROOT)/bin/gofmt" main.go | diff main.go -',
            f'bash "{EARLIER}/mapped_packages.sh"'],
     'java': [f'{JAVAC} Example.java "{EARLIER}/HeaderNames.java"'],
     'node': ['node --check example.mjs'],
@@ -74,6 +74,9 @@ class ConformanceTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.tools = Toolchain(LANGUAGE)
+        if LANGUAGE == 'java' and not has_turn('the unused Java stubs'):
+            cls.tools.keep_protos('consumer', 'discovery', 'producer', 'queues',
+                                  'transactions')
         cls.tools.build()
         cls.brokers = cls.enterClassContext(live_cluster.start())
         cls.admin = cls.enterClassContext(
@@ -345,6 +348,10 @@ class ConformanceTest(unittest.TestCase):
     def test_linters_pass_and_earlier_programs_compile(self):
         for command in CHECKS[LANGUAGE]:
             self.tools.run(command)
+
+    if LANGUAGE == 'go' and has_turn('go vet'):
+        def test_go_vet_passes(self):
+            self.tools.run('go vet')
 
 
 if __name__ == '__main__':

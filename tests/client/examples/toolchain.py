@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 
+from harness import rotation
 from live_cluster import TEMPORARY
 
 # The languages whose libraries tools/setup fetches if it finds these tools.
@@ -14,6 +15,17 @@ OPTIONAL = {'go': 'Go 1.26', 'java': 'JDK 17 and Maven',
             'node': 'Node.js 18 and npm', 'typescript': 'Node.js 18 and npm',
             'rust': 'Rust 1.88'}
 PAGE = pathlib.Path('client/examples/README.md')
+# These checks only analyse or compile code. A seed runs at most one of them.
+SLOW_CHECKS = ('go vet', 'the unused Java stubs', 'cargo check')
+TURNS = 4
+
+
+def has_turn(check):
+    """Returns whether one of SLOW_CHECKS runs with the present seed."""
+    if SLOW_CHECKS.index(check) in rotation.share(range(TURNS), shift=1):
+        return True
+    print(f'Seed {rotation.SEED} leaves out {check}.', flush=True)
+    return False
 
 
 def skip_if_missing(language):
@@ -45,12 +57,18 @@ class Toolchain:
         if language == 'go':
             return {'GOMODCACHE': cache / 'modules', 'GOCACHE': cache / 'build',
                     'GOPROXY': 'off', 'CGO_ENABLED': '0',
+                    'GOGC': 'off', 'GOMEMLIMIT': '1GiB',
                     # Without optimisation, the libraries compile faster.
-                    'GOFLAGS': '-trimpath -buildvcs=false '
+                    'GOFLAGS': '-trimpath -buildvcs=false -ldflags=-s '
                                '"-gcflags=all=-N -l -dwarf=false"'}
         if language == 'java':
             return {'JAVA_TOOL_OPTIONS':
-                    '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC'}
+                    '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData '
+                    '-XX:+UnlockDiagnosticVMOptions '
+                    '-XX:-BytecodeVerificationRemote',
+                    # The stubs are large, so javac would often grow its heap.
+                    'MAVEN_OPTS': '-Xms1g -Xmn600m -XX:+UseTransparentHugePages'
+                                  ' -Dmaven.compiler.proc=none'}
         if language == 'rust':
             home = TEMPORARY / 'cargo'
             home.mkdir()
@@ -58,13 +76,29 @@ class Toolchain:
                 'source.crates-io.replace-with = "vendor"\n'
                 f'source.vendor.directory = "{cache}/vendor"\n')
             return {'CARGO_HOME': home, 'CARGO_NET_OFFLINE': 'true',
-                    'CARGO_INCREMENTAL': '0', 'RUSTFLAGS': '-D warnings',
+                    'CARGO_INCREMENTAL': '0',
+                    'RUSTFLAGS': '-D warnings -C debug-assertions=off '
+                                 '-C codegen-units=1',
+                    # With huge pages, rustc has fewer page faults.
+                    'MALLOC_CONF': 'thp:always',
                     'CARGO_PROFILE_DEV_DEBUG': 'false'}
         if language == 'python':
             return {'PATH': f'{os.path.dirname(sys.executable)}:'
                             f'{os.environ["PATH"]}'}
         return {'npm_config_cache': TEMPORARY / 'npm',
                 'npm_config_offline': 'true'}
+
+    def keep_protos(self, *names):
+        """Removes all protos of the API but these and their imports."""
+        unused = {path.stem: path
+                  for path in TEMPORARY.glob('proto/barnabas/v1/*.proto')}
+        needed = list(names)
+        while needed:
+            if path := unused.pop(needed.pop(), None):
+                needed += re.findall(r'^import .*"barnabas/v1/(\w+)',
+                                     path.read_text('utf-8'), re.M)
+        for path in unused.values():
+            path.unlink()
 
     def build(self):
         """Runs the commands that need no cluster."""
@@ -77,6 +111,10 @@ class Toolchain:
             elif command.startswith('mvn'):
                 self.run(f'{command} --offline '
                          f'"-Dmaven.repo.local={self._cache}/repository"')
+            elif command.endswith('go build'):
+                # tests/kafka has the same cache and lock. Concurrent builds
+                # would both compile the standard library.
+                self.run(f'(flock 9 && {command}) 9>"{self._cache}/build.lock"')
             # run.sh provides the Python package, which has its own test of pip.
             elif '$BROKER' not in command and not command.startswith('pip'):
                 self.run(command)

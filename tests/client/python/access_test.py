@@ -164,6 +164,8 @@ class AccessTest(unittest.TestCase):
             before, end = state(), time.monotonic() + SHORT_LIFE_S + 2
             while time.monotonic() < end:
                 pass_record()
+                # Without a pause, this load would use a whole core.
+                time.sleep(0.1)
             self.assertEqual(before, state())
         # The processor has not finished the last record.
         with Reader(self.address, 'out', **user) as reader:

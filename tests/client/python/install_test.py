@@ -2,6 +2,7 @@
 
 import filecmp
 import http.client
+import importlib.util
 import os
 import pathlib
 import shutil
@@ -19,6 +20,7 @@ PAGES = [GUIDE, 'docs/python-producing.md', 'docs/python-reading.md',
 CHECKOUT = TEMPORARY / 'checkout'
 CLIENTS = pathlib.Path(os.environ['CLIENTS'])
 BROKERS = {}
+FROM_CHECKOUT, FROM_GIT, FROM_WHEEL = code_blocks(GUIDE, 'sh')[0].splitlines()
 # Produces a record with whichever package Python finds.
 USE = (f'python {os.getcwd()}/tests/client/python/scripted_test.py '
        '-k repeated_unchanged')
@@ -39,13 +41,23 @@ def application(request, start_response):
 
 def run(command, environment='pypi', code=0):
     done = subprocess.run(
-        ['bash', '-ec', command], cwd=CHECKOUT, text=True, check=False,
+        ['bash', '-ec', 'pip() { python -m pip "$@"; }; ' + command],
+        cwd=CHECKOUT, text=True, check=False,
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env={
             'PATH': f'{TEMPORARY / environment}/bin:/usr/bin:/bin',
             'HOME': TEMPORARY, 'PIP_CONFIG_FILE': os.devnull,
+            'PIP_COMPILE': '0',
             'PIP_NO_INDEX': '1', 'PIP_FIND_LINKS': CLIENTS / 'python/wheels'})
     assert done.returncode == code, f'{command}\n{done.stdout}'
     return done.stdout
+
+
+def create_environment(name):
+    """It borrows the pip of the system, because pip takes long to install."""
+    pip = pathlib.Path(importlib.util.find_spec('pip').origin).parent
+    run(f'/usr/bin/python3 -m venv --without-pip ../{name}; '
+        f'ln -s {pip} ../{name}/lib/*/site-packages/')
+    run('python -c "import grpc"', name, code=1)
 
 
 def setUpModule():
@@ -53,38 +65,29 @@ def setUpModule():
         shutil.copytree(folder, CHECKOUT / folder)
     run('git init -q; git add .; '
         'git -c user.name=test -c user.email=test commit -qm test')
-    run('python3 -m venv ../pypi')
-    run('pip install ./client/python googleapis-common-protos')
+    # Other cases install this wheel too, because each build takes seconds.
+    create_environment('pypi')
+    run(f'{FROM_WHEEL} googleapis-common-protos gunicorn')
     BROKERS.update(
         unittest.enterModuleContext(live_cluster.start('--brokers 1')))
 
 
 class InstallTest(unittest.TestCase):
 
-    def test_from_checkout_git_url_and_wheel(self):
-        lines = code_blocks(GUIDE, 'sh')[0].splitlines()
-        self.assertEqual(3, len(lines))
-        self.assertEqual('pip install ./client/python', lines[0])
-        run(USE)
-        for name, line in zip(('git', 'wheel'), lines[1:], strict=True):
-            # The new environment borrows pip, which takes long to install.
-            run(f'python -m venv --without-pip ../{name}; '
-                f'ln -s $(echo $PWD/../pypi/lib/*/site-packages/pip) '
-                f'../{name}/lib/*/site-packages/')
-            run('python -c "import grpc"', name, code=1)
-            run(f'pip() {{ python -m pip "$@"; }}; {line}; '
-                'pip install gunicorn', name)
-            self.run_applications(name)
+    def test_from_a_git_url(self):
+        create_environment('git')
+        run(FROM_GIT, 'git')
+        run(USE, 'git')
+        run('diff -r -x __pycache__ ../{git,pypi}/lib/*/site-packages/barnabas')
 
-    def run_applications(self, environment):
-        """Produces under gunicorn --preload, and consumes with a pool."""
+    def test_producing_under_gunicorn_and_consuming_with_a_pool(self):
         [address] = BROKERS.values()
         (CHECKOUT / 'shop.py').write_text(SHOP.format(address=address))
         (CHECKOUT / 'pool.py').write_text(code_blocks(
             PAGES[2], 'python')[-1].replace('localhost:9292', address))
         commands.run('barnabas topic create letters -p 3')
         with socket.create_server(('127.0.0.1', 0)) as port, subprocess.Popen(
-                [TEMPORARY / environment / 'bin/gunicorn', '--preload', '-w2',
+                [TEMPORARY / 'pypi/bin/gunicorn', '--preload', '-w2',
                  f'--bind=fd://{port.fileno()}', 'shop:application'],
                 cwd=CHECKOUT, env={'HOME': TEMPORARY},
                 pass_fds=[port.fileno()]) as server:
@@ -98,14 +101,11 @@ class InstallTest(unittest.TestCase):
                 server.terminate()
         self.assertCountEqual(['preloaded', *map('/{}'.format, range(150))],
                               live_cluster.stored_values('letters'))
-        self.assertEqual(151, len(set(
-            run('python pool.py', environment).splitlines())))
-        self.assertEqual('', run('python pool.py', environment))
-        commands.run('barnabas group delete pool --yes && '
-                     'barnabas topic delete letters --yes')
+        self.assertEqual(151, len(set(run('python pool.py').splitlines())))
+        self.assertEqual('', run('python pool.py'))
 
     def test_the_extras_install_the_codecs(self):
-        run("pip install './client/python[snappy,lz4,zstd]'")
+        run('pip install "$(echo out/*.whl)[snappy,lz4,zstd]"')
         run('python -c "import barnabas, google_crc32c; '
             "[barnabas.Producer('localhost:1', compression=codec).close() "
             ''' for codec in ('snappy', 'lz4', 'zstd')]"''')
@@ -117,11 +117,11 @@ class InstallTest(unittest.TestCase):
         self.assertEqual(module, package)
         self.assertIn(module, commands.run('barnabas --version').stdout.split())
 
-    def test_debian_packages_satisfy_the_dependencies(self):
+    def test_from_a_checkout_with_debian_packages_as_dependencies(self):
         run('/usr/bin/python3 -m venv --system-site-packages --without-pip '
             '../debian')
         self.assertIn('Installing collected packages: barnabas\n',
-                      run('python -m pip install ./client/python', 'debian'))
+                      run(FROM_CHECKOUT, 'debian'))
         run(USE, 'debian')
 
     def test_beside_googleapis_and_stubs_of_the_application(self):
@@ -143,7 +143,8 @@ class InstallTest(unittest.TestCase):
             'barnabas.Producer("").send(1, "v")\n'
             '_ = barnabas.AsyncAdmin("").delete_topic(1)\n')
         found = run(f'PYTHONPATH={CLIENTS.parent}/python python -m mypy '
-                    '--strict --ignore-missing-imports good*.py bad.py', code=1)
+                    '--cache-dir=/dev/null --strict --ignore-missing-imports '
+                    'good*.py bad.py', code=1)
         self.assertRegex(found, r'^bad.py:2: .*\nbad.py:3: .*\nFound 2 errors')
 
     def test_generated_files_match_the_protos(self):
