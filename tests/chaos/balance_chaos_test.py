@@ -14,11 +14,14 @@ import sys
 import replicated_cluster
 from harness.commands import wait_for
 from harness.machines import BROKERS, say
+from harness.rotation import ALL_CASES
 from replicated_chaos_test import ACKNOWLEDGED_MIN, Load, await_health
 from replicated_cluster import TOPIC, ReplicatedCluster, running_cluster
 
 PATIENCE_S = 120
 LOAD_S_MAX = 600
+# Fewer, larger batches need less processor time.
+LOAD_FLAGS = () if ALL_CASES else ('--linger', '200ms')
 # The idle topic has the bytes, so that a throttled move lasts.
 IDLE, IDLE_RECORDS = 'idle', 20000
 TOPICS = (TOPIC, IDLE, '__consumer_offsets')
@@ -134,7 +137,7 @@ def run_steps(cluster):
     read = ('consume', IDLE, '-g', 'readers', '--from-beginning', '-f',
             r'%p:%o\n')
     records = cluster.admin(*read, '-n', '5000').split()
-    with Load(cluster, LOAD_S_MAX) as load:
+    with Load(cluster, LOAD_S_MAX, *LOAD_FLAGS) as load:
         for step in (grow_while_the_controller_fails, fill_a_disk,
                      destroy_one_of_five, destroy_one_of_four,
                      replace_a_broker):

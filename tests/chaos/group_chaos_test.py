@@ -9,7 +9,8 @@ partition may have two owners, no commit may be lost and no record skipped. A
 combination counts only if the fault had an effect and at least 1,000 commits
 were acknowledged.
 
-Without options, it runs 3 combinations, of which one changes with the commit.
+Without options, it runs 3 combinations, of which the seed chooses one. Then
+200 commits are enough.
 """
 
 import contextlib
@@ -21,7 +22,7 @@ import time
 
 import combinations
 import group_history
-from harness import machines
+from harness import machines, rotation
 from harness.commands import wait_for
 from harness.machines import BROKERS, PATIENCE, say
 from harness.namespaces import Trouble, run
@@ -36,6 +37,7 @@ RATE = 500
 # The test ends the load long before.
 LOAD_S_MAX = 600
 COMMITS_MIN = 1000
+SHORT_COMMITS_MIN = 200
 # Members may wait for several timeouts in a row.
 GROUP_PATIENCE_S = 90
 # With the role `both`, the coordinator is killed during the fault of a member.
@@ -218,15 +220,18 @@ def inject(group, fault, role, choice):
 
 def run_group(group, fault, role, choice):
     """Returns the ends of the partitions."""
+    # The members commit each batch, so the linger time sets their load.
+    commits_min, linger = ((COMMITS_MIN, '40ms') if rotation.ALL_CASES else
+                           (SHORT_COMMITS_MIN, '150ms'))
     load = group.spawn(
         'callers', group.cluster.barnabas, '--bootstrap',
         ','.join(group.brokers), 'bench', 'produce', TOPIC, '--acks', 'all',
-        '--keys', '100', '--linger', '40ms', '--rate', str(RATE),
+        '--keys', '100', '--linger', linger, '--rate', str(RATE),
         '--duration', '%ds' % LOAD_S_MAX)
     for _ in range(3):
         group.join()
     group.await_commits()
-    wait_for('commits', lambda: len(group.find('committed')) >= COMMITS_MIN / 2,
+    wait_for('commits', lambda: len(group.find('committed')) >= commits_min / 2,
              GROUP_PATIENCE_S)
     inject(group, fault, role, choice)
     say('the fault is repaired')
@@ -234,7 +239,7 @@ def run_group(group, fault, role, choice):
     group.await_commits()
     group.leave(choice.choice(list(group.members)))
     group.await_commits()
-    wait_for('commits', lambda: len(group.find('committed')) >= COMMITS_MIN,
+    wait_for('commits', lambda: len(group.find('committed')) >= commits_min,
              GROUP_PATIENCE_S)
     load.kill()
     ends = wait_for('the group commits all records', group.reached_ends,

@@ -10,7 +10,7 @@ second member joins each group as the fault begins, and the first one leaves
 after it. No client may report an error, and kafka_history.py must find no
 anomaly.
 
-Without options, it kills a leader.
+Without options, it kills a leader under one client that the seed chooses.
 """
 
 import collections
@@ -23,6 +23,7 @@ import threading
 
 import combinations
 import replicated_state_faults as state_faults
+from harness import rotation
 from harness.commands import wait_for
 from harness.machines import BROKERS, PATIENCE, say
 from harness.namespaces import Trouble
@@ -137,7 +138,9 @@ class Load:
         for _ in range(TICKS_MAX):
             for client in self._clients:
                 client.note_events()
-            for client in self._clients:
+            # The total load does not depend on the number of clients.
+            for client in itertools.islice(itertools.cycle(self._clients),
+                                           len(clients.MAIN)):
                 client.producer.send([
                     self._next_record(client.name, topic) for topic in TOPICS
                     if topic != EXPIRING or self._may_expire_more()
@@ -283,9 +286,10 @@ def run_combination(fault, role, seed, folder, programs):
             contextlib.ExitStack() as cleanup:
         cluster.clock_library = programs[3] if programs[3:] else None
         set_up(cluster, settings_of(fault, role, choice))
-        all_clients = [
-            Client(name, protocol, cluster, cleanup) for name, protocol in zip(
-                clients.MAIN, choice.sample(clients.PROTOCOLS, 3), strict=True)]
+        pairs = zip(clients.MAIN, choice.sample(clients.PROTOCOLS, 3),
+                    strict=True)
+        all_clients = [Client(name, protocol, cluster, cleanup)
+                       for name, protocol in rotation.share(pairs, seed=seed)]
         load = Load(all_clients, state_faults.LARGE_BYTES
                     if fault == 'large_packets' else 0, cleanup)
         try:

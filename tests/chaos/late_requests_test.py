@@ -7,6 +7,8 @@ The C++ client, Java, librdkafka and franz-go run transaction_workload.py, and
 transaction_history.py must find no anomaly. With --kafka, Kafka's clients run
 against Kafka instead. A late EndTxn ends the next transaction there
 (KAFKA-17754), so the checker must find an anomaly.
+
+Without --late and --kafka, the seed chooses one of Kafka's clients.
 """
 
 import argparse
@@ -16,7 +18,7 @@ import os
 import pathlib
 
 from delaying_proxy import Proxies
-from harness import commands, dev_cluster
+from harness import commands, dev_cluster, rotation
 from harness.commands import ask, run
 from harness.namespaces import Trouble
 from harness.seed import SEED
@@ -27,6 +29,7 @@ from transaction_workload import ID_PREFIX, NATIVE, PARTITIONS, Place, Workload
 KAFKA = pathlib.Path(__file__).resolve().parents[1] / 'bench/peers/kafka'
 PEERS = os.path.expanduser('~/.cache/barnabas/peers')
 NAMES = (NATIVE, *clients.MAIN)
+LATE_DEFAULT = 2
 
 
 def start_barnabas(cleanup, programs):
@@ -54,6 +57,14 @@ def start_kafka(cleanup):
     return Place(f'127.0.0.1:{port}')
 
 
+def clients_of(chosen):
+    if chosen.kafka:
+        return clients.MAIN
+    if chosen.late:
+        return NAMES
+    return (NATIVE, *rotation.share(clients.MAIN, shift=2, seed=chosen.seed))
+
+
 def run_workload(chosen, place, cleanup):
     """Returns the anomalies."""
     kafka, grpc = place.kafka.split(','), place.grpc.split(',') * bool(
@@ -62,11 +73,11 @@ def run_workload(chosen, place, cleanup):
         kafka + grpc, f'{ID_PREFIX}({"|".join(NAMES)})', chosen.seed))
     through = Place(','.join(map(proxies.proxy_of.get, kafka)),
                     ','.join(map(proxies.proxy_of.get, grpc)), place.programs)
-    workload = Workload(clients.MAIN if chosen.kafka else NAMES, through, place,
-                        cleanup, chosen.seed)
+    workload = Workload(clients_of(chosen), through, place, cleanup,
+                        chosen.seed)
     anomalies = []
     try:
-        for count in range(1, chosen.late + 1):
+        for count in range(1, (chosen.late or LATE_DEFAULT) + 1):
             workload.wait_for(
                 f'{count} late requests', lambda client, count=count: (
                     proxies.late if client.name == NATIVE else
@@ -91,8 +102,9 @@ def main():
     parser.add_argument('programs', nargs=4, type=os.path.realpath)
     parser.add_argument('--kafka', action='store_true')
     parser.add_argument('--seed', type=int, default=SEED)
-    parser.add_argument('--late', type=int, default=10,
-                        help='late EndTxn requests of each client; default 10')
+    parser.add_argument('--late', type=int,
+                        help='late EndTxn requests of each client; '
+                        f'default {LATE_DEFAULT}')
     chosen = parser.parse_args()
     installed.skip_unless('go', 'java')
     commands.prepare(chosen.programs[:3])

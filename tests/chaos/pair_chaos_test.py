@@ -8,7 +8,7 @@ cluster. The checkers must find no anomaly, work whose partitions are available
 must make progress, and the cluster must not be healthy while other work waits.
 An odd seed reverses the order in which the two conditions begin.
 
-Without options, it runs the pair in FIXED that the seed chooses.
+Without options, the seed chooses one pair of FIXED and one set of ROTATING.
 """
 
 import concurrent.futures
@@ -25,7 +25,7 @@ from harness.namespaces import Trouble
 from kafka import clients, installed
 from pair_cluster import PATIENCE_S, Need, PairCluster
 from pair_conditions import CONDITIONS
-from pair_workloads import WORKLOADS, Round
+from pair_workloads import ROTATING, WORKLOADS, Round
 from replicated_chaos_test import await_health
 from replicated_cluster import running_cluster
 
@@ -96,6 +96,12 @@ def check_results(shared):
     cluster.check_nodes()
 
 
+def workloads_of(seed):
+    chosen = rotation.share(ROTATING, seed=seed // len(FIXED))
+    left_out = set().union(*ROTATING).difference(*chosen)
+    return [kind for kind in WORKLOADS if kind not in left_out]
+
+
 def run_pair(first, second, seed, folder, programs):
     details = f'{first} {second} {seed}'
     choice = random.Random(details)
@@ -114,7 +120,8 @@ def run_pair(first, second, seed, folder, programs):
         shared = Round(cluster, library, details, cleanup)
         try:
             with concurrent.futures.ThreadPoolExecutor() as pool:
-                created = list(pool.map(lambda kind: kind(shared), WORKLOADS))
+                created = list(pool.map(lambda kind: kind(shared),
+                                        workloads_of(seed)))
             for workload in created:
                 workload.start()
                 shared.workloads[workload.name] = workload

@@ -863,3 +863,6 @@ class Outsider(Workload):
 WORKLOADS = (Mirror, LongTransactions, OpenTransactions, Transfers, Groups,
              Blocks, Topics, Schemas, ValidatedRecords, Processor, View,
              Queue, Evicted, Outsider, LargeBlock)
+# These sets take turns in `tools/test --full`. The other workloads always run.
+ROTATING = ({Mirror}, {Queue}, {Groups, View},
+            {Schemas, ValidatedRecords, Evicted})

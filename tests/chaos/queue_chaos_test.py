@@ -51,13 +51,15 @@ COMBINATIONS = [
     *((fault, 'all') for fault in ('kill', 'power', 'restart')),
     *((fault, 'workers') for fault in ('kill', 'pause', 'cut'))]
 # The native workers of the jobs, by role.
-WORKERS = {'each': 64}
+WORKERS = {'each': 64, 'each_small': 4}
 WORKERS_DEFAULT = 8
 # The records behind the long job, and its lease in seconds.
 LONG_JOBS = {'long_job': (1_000_000, 15), 'long_job_small': (30_000, 9)}
 TICK_S = 0.2
 # The test ends the load long before.
 TICKS_MAX = 6000
+# The small load pauses while so many records await their first delivery.
+BACKLOG_MAX = 20
 # The settlements of each client that count as progress.
 SETTLEMENTS = 5
 
@@ -174,8 +176,13 @@ class Round:
 
     def _send(self):
         for _ in range(TICKS_MAX):
-            self.jobs.send(max(8, self._workers // 3))
-            self.bank.send(3)
+            if self._role == 'each_small':
+                for work, count in ((self.jobs, 4), (self.bank, 1)):
+                    if work.backlog() < BACKLOG_MAX:
+                        work.send(count)
+            else:
+                self.jobs.send(max(8, self._workers // 3))
+                self.bank.send(3)
             if self._stopping.wait(TICK_S):
                 return
 

@@ -112,6 +112,12 @@ class QueueWork:
         return {f'settlements of {client}': len(driver.events('settled'))
                 for client, driver in self.workers.items()}
 
+    def backlog(self):
+        """Returns the number of sent records that no worker has got yet."""
+        return len(self.producer.sent) - len({
+            (event['partition'], event['offset']) for driver in self._drivers
+            for event in driver.events('delivery')})
+
     def _read(self, topic, *flags):
         return clients.parse_lines(self._admin(
             'consume', topic, '--from-beginning', '-e', '-q', '-f', 'json',

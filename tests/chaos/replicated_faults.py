@@ -21,6 +21,8 @@ from replicated_cluster import ALL_NODES
 HOLD_S = 4
 # Records that must be committed during a fault that a majority survives.
 PROGRESS = 1000
+# A few transactional clients write slowly on a busy machine.
+PROGRESS_S_MAX = 120
 
 
 class Faults:
@@ -32,6 +34,7 @@ class Faults:
         self.role = role
         self.nodes = nodes
         self.random = random
+        self.progress = PROGRESS
         self.brokers = [node for node in nodes if node in BROKERS]
         self.controllers = [node for node in nodes if node not in BROKERS]
 
@@ -194,8 +197,9 @@ class Faults:
                     each.get('leader') in BROKERS
                     for each in self.cluster.partitions() or [{'isr': [node]}]
                     )), PATIENCE)
-        wait_for('%d records are committed meanwhile' % PROGRESS,
-                 lambda: self.cluster.committed() > before + PROGRESS, PATIENCE)
+        wait_for('%d records are committed meanwhile' % self.progress,
+                 lambda: self.cluster.committed() > before + self.progress,
+                 PROGRESS_S_MAX)
 
     def _links(self):
         """Returns pairs of machines: one of the nodes and each other node.

@@ -7,7 +7,8 @@ For each combination of a fault and a role, the C++ client, Java, librdkafka and
 franz-go run transaction_workload.py on a new cluster. transaction_history.py
 must find no anomaly, and no transaction may stay open.
 
-Without options, it kills the coordinator of a transaction.
+Without options, it kills the coordinator of a transaction, and the seed chooses
+one of Kafka's clients.
 """
 
 import contextlib
@@ -17,6 +18,7 @@ import signal
 import combinations
 import replicated_faults
 import replicated_state_faults as state_faults
+from harness import rotation
 from harness.commands import PULSE, wait_for
 from harness.machines import BROKERS, PATIENCE, say
 from harness.namespaces import Trouble
@@ -24,10 +26,20 @@ from kafka import clients, installed
 from replicated_chaos_test import await_health, settings_of
 from replicated_cluster import running_cluster
 from transaction_history import BALANCES, ENTRIES
-from transaction_workload import ID_PREFIX, NATIVE, TIMEOUT_MS, Place, Workload
+from transaction_workload import (
+    ID_PREFIX,
+    NATIVE,
+    PAUSE_S,
+    TIMEOUT_MS,
+    Place,
+    Workload,
+)
 
 KAFKA_PORT = 9092
 COMMITS = 15
+# Without options: the commits before and after the fault, the records during
+# it, and the pause between two transactions while the clients start.
+SHORT_COMMITS, SHORT_PROGRESS, SHORT_PAUSE_S = 5, 200, 0.5
 COMBINATIONS = [
     *((fault, role) for fault, role in (
         *replicated_faults.COMBINATIONS, *state_faults.COMBINATIONS)
@@ -84,7 +96,10 @@ def inject(cluster, workload, fault, role, choice):
     say(f'{fault} of {role} {nodes}')
     kind = (StateFaults if (fault, role) in state_faults.COMBINATIONS else
             replicated_faults.Faults)
-    getattr(kind(cluster, role, nodes, choice), fault)()
+    faults = kind(cluster, role, nodes, choice)
+    if not rotation.ALL_CASES:
+        faults.progress = SHORT_PROGRESS
+    getattr(faults, fault)()
     say('the fault is repaired')
     wait_for('all replicas in sync', cluster.in_sync, PATIENCE)
     wait_for('a settled quorum', cluster.settled, PATIENCE)
@@ -121,13 +136,19 @@ def run_combination(fault, role, seed, folder, programs):
     with running_cluster(folder, programs[:3]) as cluster, \
             contextlib.ExitStack() as cleanup:
         place = set_up(cluster, settings_of(fault, role, choice), programs)
+        commits, pause_s = ((COMMITS, PAUSE_S) if rotation.ALL_CASES else
+                            (SHORT_COMMITS, SHORT_PAUSE_S))
+        libraries = rotation.share(clients.MAIN, shift=1, seed=seed)
         workload = Workload(
-            (NATIVE, *clients.MAIN), place, place, cleanup, seed,
-            state_faults.LARGE_BYTES if fault == 'large_packets' else 100)
+            (NATIVE, *libraries), place, place, cleanup, seed,
+            state_faults.LARGE_BYTES if fault == 'large_packets' else 100,
+            pause_s)
         try:
-            workload.await_commits(COMMITS)
+            workload.await_commits(commits)
+            # The fault should find open transactions.
+            workload.pause_s = PAUSE_S
             inject(cluster, workload, fault, role, choice)
-            workload.await_commits(COMMITS)
+            workload.await_commits(commits)
             workload.finish()
             anomalies = workload.anomalies()
             assert not anomalies, '\n'.join(anomalies[:10])

@@ -4,7 +4,7 @@ import concurrent.futures
 import json
 import unittest
 
-from harness import dev_cluster
+from harness import dev_cluster, rotation
 from harness.memory import memory_mib
 from kafka import clients
 from kafka.answers import messages, wire
@@ -87,6 +87,8 @@ class MainPathTest(SharedCluster):
         nodes.cli(f'storage verify {nodes.data(100)}')
 
 
+@rotation.one_of('test_losing_all_replicas_keeps_the_uploaded_records',
+                 'test_many_readers_stay_within_the_cache')
 class FaultsTest(SharedCluster):
 
     def test_a_formerly_compacted_topic_is_uploaded(self):

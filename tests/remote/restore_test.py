@@ -4,16 +4,21 @@
 """
 
 import concurrent.futures
+import contextlib
 import datetime
+import functools
 import json
 import os
 import pty
 import socket
 import subprocess
 import sys
+import threading
 import unittest
 
 from harness import dev_cluster
+from harness.commands import PULSE
+from harness.rotation import ALL_CASES, one_of
 from kafka import clients
 from remote import stores
 from remote.nodes import EVICTING, PATIENCE_S, TIERED, Nodes
@@ -22,6 +27,10 @@ DRIVER = os.path.realpath(sys.argv.pop(1))
 TELLERS = ('ann', 'bob', 'eve')
 # The test destroys the cluster long before.
 ORDERS = 30_000
+# Without a pause, the tellers use all the processor time that they get.
+PAUSE_S = 0 if ALL_CASES else 0.2
+# The disks are lost after each partition of the ledger has evicted so much.
+EVICTED_MIN = 100 if ALL_CASES else 30
 METADATA = ('security acl list', 'security user list -o name', 'schema export',
             'config describe cluster', 'topic list -o name')
 
@@ -36,11 +45,27 @@ def transfers(teller, first, end):
                    f'flush {order + 1}\n{last}\n')
 
 
+def feed(driver):
+    """Pauses inside the transactions, so that points find open ones."""
+    # The test kills the driver, and closes its input.
+    with contextlib.suppress(BrokenPipeError, ValueError):
+        for transfer in transfers(driver.name, 0, ORDERS):
+            *steps, end = transfer.encode().splitlines(keepends=True)
+            driver.process.stdin.write(b''.join(steps))
+            PULSE.wait(PAUSE_S)
+            driver.process.stdin.write(end)
+
+
+@one_of('test_the_bank_survives_the_loss_of_all_disks',
+        'test_a_restore_fences_the_former_cluster')
 class RestoreTest(unittest.TestCase):
 
     def setUp(self):
         self.store = self.enterContext(stores.chosen())
-        self.old = self.enterContext(Nodes(self.store.section)).begin()
+
+    @functools.cached_property
+    def old(self):
+        return self.enterContext(Nodes(self.store.section)).begin()
 
     def empty_nodes(self, **counts):
         return self.enterContext(Nodes(
@@ -71,10 +96,11 @@ class RestoreTest(unittest.TestCase):
             barnabas security acl create --allow User:ops --producer --topic a
             echo '"int"' > a.avsc; barnabas schema register a-value a.avsc""")
         self.metadata = list(map(nodes.cli, METADATA))
-        self.tellers = [self.driver(nodes, each, transfers(each, 0, ORDERS))
-                        for each in TELLERS]
+        self.tellers = [self.driver(nodes, each) for each in TELLERS]
+        for each in self.tellers:
+            threading.Thread(target=feed, args=[each], daemon=True).start()
         nodes.wait_for('evicted transfers', lambda: all(
-            int(each.get('localStart', 0)) > 100
+            int(each.get('localStart', 0)) > EVICTED_MIN
             for each in nodes.partitions('ledger')))
         self.committed = len(nodes.lines('ledger'))
         nodes.await_point()
@@ -149,6 +175,8 @@ class RestoreTest(unittest.TestCase):
         self.old.await_finding('REMOTE_FOREIGN')
         self.check_bank(new)
         self.old.destroy()
+        for each in self.tellers:
+            each.process.kill()
         # The restored cluster has a backup of its own.
         positions = self.check_books(new)
         new.await_point()
@@ -221,7 +249,6 @@ class RestoreTest(unittest.TestCase):
             self.assertEqual([['1'], ['1']], list(map(old.lines, topics)))
 
     def test_a_damaged_log_does_not_stop_the_backup_of_others(self):
-        self.old.destroy()
         nodes = self.enterContext(Nodes(self.store.section, brokers=1)).begin()
         nodes.cli(f'topic create first -p 1 {TIERED}')
         nodes.await_point()
@@ -288,6 +315,8 @@ class RestoreTest(unittest.TestCase):
             shown = json.loads(restore.result().stdout)['topics']
         self.assertIn('later', [each['name'] for each in shown])
         self.assertEqual(['late'], new.lines('notes'))
+        self.old.cli('produce notes', feed='fenced\n')
+        self.old.await_finding('REMOTE_FOREIGN')
 
     def test_a_drill_returns_a_deleted_topic(self):
         old = self.old

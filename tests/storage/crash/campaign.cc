@@ -49,7 +49,10 @@ std::vector<RunOptions> Workloads(const Scale& scale) {
     options.steps = Workload::DrawTransactionSteps(options.seed, scale.steps);
     all.push_back(options);
   }
-  return all;
+  std::vector<RunOptions> share;
+  for (size_t i = scale.turn % scale.turns; i < all.size(); i += scale.turns)
+    share.push_back(all[i]);
+  return share;
 }
 
 std::optional<Failure> PowerCuts(const Scale& scale, Tally* tally) {

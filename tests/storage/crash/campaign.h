@@ -30,6 +30,9 @@ struct Scale {
   int64_t flip_stride = 37;
   // In small index files, every n-th bit is flipped.
   int64_t index_bits = 1;
+  // One in `turns` workloads runs. Consecutive values of `turn` cover all.
+  uint64_t turns = 1;
+  uint64_t turn = 0;
 };
 
 struct Part {

@@ -6,15 +6,31 @@
 #include <gtest/gtest.h>
 
 #include <cstdio>
+#include <cstdlib>
 #include <optional>
 #include <string>
+#include <string_view>
 
+#include "tests/harness/seed.h"
 #include "tests/storage/crash/campaign.h"
 #include "tests/storage/crash/cuts.h"
 #include "tests/storage/crash/tally.h"
 
 namespace barnabas::crash {
 namespace {
+
+// Smaller than in tests/bugs, to save time.
+constexpr Scale kWhole{.seeds = 4, .flip_stride = 61, .index_bits = 5};
+
+// Returns the workloads of the present seed, as tests/harness/rotation.py does.
+Scale RotatingShare() {
+  const char* const all = std::getenv("BARNABAS_ALL_CASES");
+  if (all != nullptr && std::string_view(all) == "1") return kWhole;
+  Scale scale = kWhole;
+  scale.turns = 7;
+  scale.turn = harness::Seed();
+  return scale;
+}
 
 // All parts share a counter, so that the last test can verify that each was
 // used.
@@ -23,12 +39,9 @@ class CrashTest : public testing::Test {
   // Otherwise every truncated or failed log would be logged.
   void SetUp() override { FLAGS_minloglevel = google::GLOG_FATAL; }
 
-  static void Run(std::string_view name) {
+  static void Run(std::string_view name, const Scale& scale = RotatingShare()) {
     for (const Part& part : Parts()) {
       if (part.name != name) continue;
-      // Smaller than in tests/bugs, because this program is not
-      // optimised.
-      const Scale scale{.seeds = 4, .flip_stride = 61, .index_bits = 5};
       const std::optional<Failure> failure = part.run(scale, &tally_);
       EXPECT_FALSE(failure.has_value()) << failure->ToString();
       return;
@@ -41,10 +54,16 @@ class CrashTest : public testing::Test {
 
 Tally CrashTest::tally_;
 
-TEST_F(CrashTest, PowerCutsLoseNoDurableData) { Run("power cuts"); }
+TEST_F(CrashTest, PowerCutsLoseNoDurableData) {
+  // The scripts use every operation, so they run with each seed.
+  Run("power cuts", Scale{.seeds = 0});
+  Run("power cuts");
+}
 TEST_F(CrashTest, ARestartKeepsTheTruncatedBytesAside) { Run("restarts"); }
-TEST_F(CrashTest, AFailedSyncIsFinal) { Run("failed syncs"); }
-TEST_F(CrashTest, AFullDiskRefusesAndRecovers) { Run("full disks"); }
+// It does not rotate, because it is the regression test for a journal whose
+// size was not synced.
+TEST_F(CrashTest, AFailedSyncIsFinal) { Run("failed syncs", kWhole); }
+TEST_F(CrashTest, AFullDiskRefusesAndRecovers) { Run("full disks", kWhole); }
 TEST_F(CrashTest, DataWithAFlippedBitIsNeverServed) { Run("flipped bits"); }
 TEST_F(CrashTest, RecoveryMayBeInterruptedAnywhere) {
   Run("cuts while recovering");
