@@ -226,7 +226,8 @@ class Scene:
         self.admin.call('CommitOffsets', group=self.group,
                         offsets=[{'topic': self.topic}, {'topic': HIDDEN}])
 
-    def _queue_partitions(self):
+    def await_queue(self):
+        """Returns the partitions of the queue."""
         # The description names an open transaction as an obstacle.
         def attempt():
             reply = self.admin.attempt('DescribeQueue', queue=self.queue)
@@ -243,7 +244,7 @@ class Scene:
                 call('DescribeGroup', group=self.group).group_epoch,
                 call('GetOffsets', group=self.group),
                 [(part.start_offset, part.next_offset, part.accepted)
-                 for part in self._queue_partitions()],
+                 for part in self.await_queue()],
                 call('DescribeTransaction', transactional_id=self.id),
                 [self.cluster.admin(node).call('GetLogLevels')
                  for node in (HOME, OTHER, CONTROLLER)]]

@@ -88,7 +88,8 @@ class SecureCluster(tls_cluster.Cluster):
         self._channels = {}
         self.run('security', 'certs', 'init', 'guest-ca')
         self.issue_node('guest-node', HOME, ca='guest-ca')
-        self._openssl('genrsa', '-out', 'issuer.key', '2048')
+        # Three small primes are found faster than two large ones.
+        self._openssl('genrsa', '-primes', '3', '-out', 'issuer.key', '2048')
         modulus = self._openssl('rsa', '-in', 'issuer.key', '-noout',
                                 '-modulus').decode().split('=')[1]
         (self.folder / 'issuer.json').write_text(json.dumps({'keys': [{

@@ -21,6 +21,7 @@ from access.secure_cluster import (
     needs_kafka,
     on_cluster,
 )
+from harness import rotation
 from kafka.answers import messages, wire
 
 # What a node answers to a call that it neither carries out nor forwards.
@@ -29,6 +30,8 @@ ELSEWHERE = NOT_SERVED | {'NOT_LEADER', 'NOT_LEADER_OR_FOLLOWER',
                           'NOT_COORDINATOR', 'NOT_CONTROLLER'}
 EVERYTHING = [on_cluster('all')] + [
     Right('all', kind, '*') for kind in ('topic', 'group', 'transactional_id')]
+# One in this many cases gets a thorough walk.
+TURNS = 8
 
 
 class GrpcCalls:
@@ -135,9 +138,13 @@ class Walk:
     exact-N    the needed rights, with one choice among alternatives
     without-N  the needed rights except number N
     denied-N   all rights, and a deny for number N
+
+    Only a thorough walk has denied-N, the privileged callers, all kinds of
+    strangers, absent names and old versions, and compares the state.
     """
 
-    def __init__(self, scene, calls, case):
+    def __init__(self, scene, calls, case, thorough):
+        self.thorough = thorough
         self.scene, self.calls, self.case = scene, calls, case
         self.needs = scene.rights(case)
         self.granted = {}
@@ -147,12 +154,16 @@ class Walk:
         if self.case.after:
             self.case.after(self.scene)
         self.grant()
-        if self.needs:
+        if self.needs and self.thorough:
             before = self.scene.state()
             self.try_without_rights()
             after = self.scene.state()
             if before != after:
                 self.faults.append(f'refusals changed {before} to {after}')
+        elif self.needs:
+            if 'queue' in self.case.needs:
+                self.scene.await_queue()
+            self.try_without_each_right()
         self.try_with_rights()
         if (self.case.after == Scene.begin or self.case.method == 'Write' or
                 'write id' in self.case.needs):
@@ -170,6 +181,8 @@ class Walk:
             self.granted[f'exact-{i}'] = choice
         for i, need in enumerate(self.needs):
             self.granted[f'without-{i}'] = choices[0][:i] + choices[0][i + 1:]
+            if not self.thorough:
+                continue
             # A hidden subject would give access to its id and its references.
             self.granted[f'denied-{i}'] = EVERYTHING + [
                 Right('all', 'subject', name)
@@ -227,6 +240,11 @@ class Walk:
             self.report(f'differs from {reply}', absent, *where)
         return reply
 
+    def try_without_each_right(self):
+        for node in self.calls.nodes:
+            for i, need in enumerate(self.needs):
+                self.expect_refusal(need, f'without-{i}', node)
+
     def try_without_rights(self):
         for node in self.calls.nodes:
             if self.compare_with_absent(node).errors & NOT_SERVED:
@@ -244,7 +262,8 @@ class Walk:
     def try_with_rights(self):
         case = self.case
         callers = [user for user in self.granted if user.startswith('exact')]
-        callers += [*self.calls.privileged, *([] if self.needs else [''])]
+        callers += self.calls.privileged if self.thorough else []
+        callers += [] if self.needs else ['']
         has_worked = False
         for caller, node in itertools.product(callers, self.calls.nodes):
             reply = self.send(caller, node)
@@ -271,9 +290,11 @@ class WalkTest(SecureTest):
         cls.scene.create_spare()
 
     def walk(self, calls, cases):
+        thorough = rotation.share(cases, TURNS)
         for case in cases:
             with self.subTest(case.method, needs=case.needs):
-                if faults := Walk(self.scene, calls, case).run():
+                walk = Walk(self.scene, calls, case, case in thorough)
+                if faults := walk.run():
                     self.fail('\n'.join(faults))
 
     def test_every_rpc_has_a_case(self):

@@ -9,8 +9,9 @@ stopped.txt and crashed.txt have the records and the offsets of groups, as these
 programs showed them.
 
 `check` starts each archive, raises the feature level and reads everything;
-after the crash, from every replica. The contents must be the same, nothing may
-be set aside, and the cluster must be healthy.
+after the crash, also from the replicas of a broker that the seed chooses. The
+contents must be the same, nothing may be set aside, and the cluster must be
+healthy.
 """
 
 import difflib
@@ -24,7 +25,7 @@ import tarfile
 
 import checks
 from checks import await_health, barnabas
-from harness import commands, dev_cluster
+from harness import commands, dev_cluster, rotation
 from harness.commands import ask, output, wait_for
 from stored_data import CODECS, LEFT_OUT
 
@@ -228,7 +229,7 @@ def check(folder, home, state):
         await_health()
         compare(wanted, state + ', after a restart')
         # Both archives have the same logs, except for their last records.
-        for broker in BROKERS if state == 'crashed' else ():
+        for broker in rotation.share(BROKERS) if state == 'crashed' else ():
             lead_all(broker)
             compare(wanted, '%s, from broker %d' % (state, broker))
         checks.check_undamaged(data)

@@ -11,7 +11,7 @@ import subprocess
 import time
 import unittest
 
-from harness import dev_cluster
+from harness import dev_cluster, rotation
 from harness.commands import PATIENCE_S, ask, run, wait_for
 from harness.token_issuer import SHORT_LIFE_S, TokenIssuer
 
@@ -172,7 +172,7 @@ class PlaintextTest(AccessCase):
         wait_for('the first record', send)
         expired = time.monotonic() + SHORT_LIFE_S + 2
         wait_for('the expiry', lambda: send() and time.monotonic() > expired,
-                 brief=True)
+                 brief=rotation.ALL_CASES)
         token.write_text(self.issuer.sign('brief'))
         self.assertEqual(0, producer.end())
         wait_for('all records', lambda: len(member.lines()) >= len(sent))

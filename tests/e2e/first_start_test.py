@@ -18,7 +18,7 @@ import sys
 import tempfile
 import unittest
 
-from harness import commands
+from harness import commands, rotation
 from harness.commands import ask, run, wait_for
 
 CLUSTER = 'q1Sh-9_ISia_zwGINzRvyQ'
@@ -105,6 +105,9 @@ class Node:
                 if path.parent.name != 'offsets'}
 
 
+@rotation.one_of('test_an_interrupted_first_start_completes_by_itself',
+                 'test_a_first_start_that_was_lost_with_its_disk_is_repeated',
+                 'test_an_interrupted_replacement_can_be_completed')
 class FirstStartTest(unittest.TestCase):
 
     def setUp(self):
@@ -178,8 +181,12 @@ class FirstStartTest(unittest.TestCase):
             node.data.with_suffix('.empty').mkdir()
         before = ('unreachable',) * 3
         # The combination that changes the empty directories is the last one.
-        for states in itertools.product(('unreachable', 'used', 'empty'),
-                                        repeat=3):
+        *others, all_empty = itertools.product(
+            ('unreachable', 'used', 'empty'), repeat=3)
+        used = [states for states in others if 'used' in states]
+        unused = [states for states in others if 'used' not in states]
+        for states in [*rotation.share(used, 4), *rotation.share(unused, 4),
+                       all_empty]:
             for node, old, new in zip(self.controllers, before, states,
                                       strict=True):
                 if new != old:

@@ -12,10 +12,11 @@ import subprocess
 import sys
 import unittest
 
-from harness import commands, dev_cluster, kafka_connection
+from harness import commands, dev_cluster, kafka_connection, rotation
 from harness.commands import ask, run, wait_for
 
 PATIENCE_S = 90
+COORDINATOR_KILLS = 10 if rotation.ALL_CASES else 2
 
 
 def setUpModule():
@@ -428,7 +429,7 @@ class GroupCommandsTest(unittest.TestCase):
             wait_for('commits', lambda: bench.poll() is not None or
                      sum(self.offsets()) > before, PATIENCE_S)
         await_commits()
-        for _ in range(10):
+        for _ in range(COORDINATOR_KILLS):
             coordinator = ask('group describe $N -m')['coordinatorId']
             run(f'barnabas dev kill {coordinator}')
             await_commits()
@@ -442,7 +443,8 @@ class GroupCommandsTest(unittest.TestCase):
         verdict = result['verdict']
         print(verdict)
         self.assertTrue(verdict['holds'])
-        self.assertGreaterEqual(int(verdict['coordinatorMoves']), 10)
+        self.assertGreaterEqual(int(verdict['coordinatorMoves']),
+                                COORDINATOR_KILLS)
         self.assertEqual(int(result['records']) - int(verdict['repeated']), end)
 
 

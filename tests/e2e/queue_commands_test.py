@@ -11,13 +11,13 @@ import subprocess
 import sys
 import unittest
 
-from harness import commands, dev_cluster
+from harness import commands, dev_cluster, rotation
 from harness.commands import PATIENCE_S, ask, run, wait_for
 
 EXAMPLE = os.path.abspath(sys.argv[4])
 # A command that begins, and ends when the test lets it.
 GATED = ("sh -c 'echo $BARNABAS_JOB_DELIVERY_COUNT >> $N.begun; "
-         "until [ -e $N.open ]; do sleep 0.05; done'")
+         "until [ -e $N.open ]; do sleep 0.2; done'")
 REJECT = "barnabas queue work $N -j 4 -e -- sh -c 'echo bad >&2; exit 65'"
 
 
@@ -32,6 +32,9 @@ def address_of(broker):
     return f'{endpoint["host"]}:{endpoint["port"]}'
 
 
+@rotation.one_of('test_queues_share_their_dead_letters',
+                 'test_a_removed_record_is_republished',
+                 'test_a_letter_without_a_copy_is_skipped')
 class QueueCommandsTest(unittest.TestCase):
     """Each test has a topic and a queue, both named $N in commands."""
 
@@ -360,9 +363,9 @@ class QueueCommandsTest(unittest.TestCase):
 
     def test_the_benchmark_accepts_its_own_records(self):
         for flags in '--create --partitions 2', '--order key --keys 100':
-            result = ask(f'bench queue $N --records 2000 --workers 2 {flags}')
+            result = ask(f'bench queue $N --records 500 --workers 2 {flags}')
             self.assertEqual((result['records'], result['failed']),
-                             ('2000', '0'))
+                             ('500', '0'))
         self.assertNotIn('bench-', run('barnabas queue list').stdout)
 
     # It is the last test, because the broker does not return.

@@ -25,7 +25,7 @@ import threading
 import time
 
 import linearizability
-from harness import machines, namespaces
+from harness import machines, namespaces, rotation
 from harness.commands import PULSE, wait_for
 from harness.machines import BROKERS, CONTROLLERS, PATIENCE, say
 from harness.namespaces import Trouble, run
@@ -282,10 +282,13 @@ class Faults:
         self.callers.go_on('node %d is on an old copy' % away)
 
 
-KINDS = ('kill_the_leader', 'pause_the_leader', 'cut_off_the_leader',
-         'mute_the_leader', 'deafen_the_leader', 'cut_off_a_follower',
-         'fill_the_disk', 'move_the_clock', 'kill_a_broker',
-         'wipe_a_directory', 'restore_a_directory')
+# These cover fixed bugs: undecided elections, brokers that wait for a hanging
+# controller, stale reads, and changes whose outcome is unknown.
+FIXED_KINDS = ['kill_the_leader', 'pause_the_leader', 'cut_off_the_leader',
+               'deafen_the_leader']
+OTHER_KINDS = ['mute_the_leader', 'fill_the_disk', 'move_the_clock',
+               'cut_off_a_follower', 'wipe_a_directory', 'restore_a_directory',
+               'kill_a_broker']
 
 
 def judge(calls):
@@ -301,8 +304,6 @@ def judge(calls):
                 print(call)
         raise Trouble('R18: no order explains the calls on ' +
                       ', '.join(broken))
-    if len(calls) < CALLS_MIN:
-        raise Trouble('%d calls prove little' % len(calls))
     say('%d calls on %d keys fit an order; %d keys were too wide to judge' % (
         len(calls), len({call.key for call in calls}), len(wide)))
     if len(wide) > KEYS // 3:
@@ -313,7 +314,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split('\n')[0])
     parser.add_argument('--rounds', type=int, default=1,
                         help='times every kind of fault')
-    parser.add_argument('--only', nargs='+', choices=KINDS, default=KINDS)
+    parser.add_argument('--only', nargs='+', choices=FIXED_KINDS + OTHER_KINDS,
+                        default=FIXED_KINDS + rotation.share(OTHER_KINDS))
     parser.add_argument('--seed', type=int, default=SEED)
     parser.add_argument('programs', nargs=5)
     chosen = parser.parse_args()
@@ -347,6 +349,7 @@ def main():
                 say('round %d: %s: survived, %.1f s' % (
                     number + 1, kind.replace('_', ' '),
                     time.monotonic() - begin))
+        wait_for('enough calls', lambda: len(callers.calls) >= CALLS_MIN)
         judge(callers.finish())
     except (Trouble, AssertionError):
         for node in CONTROLLERS + BROKERS:

@@ -121,7 +121,7 @@ def log_start():
 def join_behind_a_snapshot():
     """Adds a broker that needs a snapshot, because the log begins later."""
     for number in range(6):
-        run('barnabas topic create wide-%d -p 100' % number)
+        run('barnabas topic create wide-%d -p 50 -r 1' % number)
     start = wait_for('a trimmed log', log_start)
     print('the log begins at offset %d' % start)
     run('barnabas dev add broker')

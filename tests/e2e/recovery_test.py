@@ -2,7 +2,8 @@
 
     recovery_test.py BARNABAS BROKER CONTROLLER [TEST...]
 
-Each test has three controllers and three brokers on its own loopback address.
+Each test has its own loopback address, with three brokers and up to three
+controllers.
 """
 
 import contextlib
@@ -18,7 +19,7 @@ import sys
 import tempfile
 import unittest
 
-from harness import commands
+from harness import commands, rotation
 from harness.commands import ask, run, wait_for
 
 CLUSTER = 'q1Sh-9_ISia_zwGINzRvyQ'
@@ -110,6 +111,9 @@ def stop(nodes, how=signal.SIGKILL):
         process.wait(PATIENCE_S)
 
 
+@rotation.one_of('test_two_old_copies_elect_an_intact_controller_that_runs',
+                 'test_one_old_copy_is_harmless',
+                 'test_two_old_copies_do_not_overwrite_an_intact_controller')
 class RecoveryTest(unittest.TestCase):
 
     def setUp(self):
@@ -125,6 +129,14 @@ class RecoveryTest(unittest.TestCase):
         os.environ['BARNABAS_BOOTSTRAP'] = ','.join(
             node.address for node in self.brokers)
         self.records = {}
+
+    def use_one_controller(self):
+        """Makes a test about the data of brokers cheaper."""
+        if not rotation.ALL_CASES:
+            del self.controllers[1:]
+            self.direct = f'-b {self.controllers[0].address}'
+            for node in self.controllers + self.brokers:
+                node.configure([1])
 
     def begin(self):
         start(self.controllers)
@@ -198,6 +210,7 @@ class RecoveryTest(unittest.TestCase):
                 feed=json.dumps({'title': name + 'x' * 1_000_000})
                 ).stdout)['results'][0]['id']
 
+        self.use_one_controller()
         self.begin()
         # The image needs two pieces.
         for number in range(10):
@@ -376,6 +389,7 @@ class RecoveryTest(unittest.TestCase):
         self.check_finding(self.direct)
 
     def test_restored_nodes_wait_for_the_broker_with_the_newest_copy(self):
+        self.use_one_controller()
         self.restore_all_and_start_without(self.brokers[2], deleted='gone')
         start(self.brokers[2:])
         plan = ask('quorum recover --yes')
@@ -391,6 +405,7 @@ class RecoveryTest(unittest.TestCase):
         self.check_cluster()
 
     def test_the_newest_copy_returns_after_a_recovery(self):
+        self.use_one_controller()
         self.restore_all_and_start_without(self.brokers[2])
         run('barnabas quorum recover --yes')
         wait_for('the election waits', lambda: '102 may have newer records' in
@@ -475,6 +490,7 @@ class RecoveryTest(unittest.TestCase):
         self.check_cluster()
 
     def test_a_running_broker_keeps_a_topic_that_the_recovery_lacks(self):
+        self.use_one_controller()
         self.begin()
         *others, informed = self.brokers
         stop(others)
@@ -500,6 +516,7 @@ class RecoveryTest(unittest.TestCase):
         run('barnabas cluster health --exit-when-healthy --timeout 60s')
 
     def test_a_restore_that_tears_transactions_is_never_healthy(self):
+        self.use_one_controller()
         self.begin()
         alone = self.brokers[0]
         run('barnabas topic create ledger '

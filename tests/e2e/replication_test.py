@@ -13,12 +13,11 @@ import re
 import signal
 import subprocess
 
-from harness import dev_cluster
-from harness.commands import ask, run, time_until, wait_for
+from harness import dev_cluster, rotation
+from harness.commands import ask, run, wait_for
 
 TOPIC = 'orders'
-RATE = 2000
-RECORDS_MIN = 20000
+RATE, RECORDS_MIN = (2000, 20000) if rotation.ALL_CASES else (500, 1000)
 PARTITIONS = 3
 LINE = re.compile(r'verified: (\d+) acknowledged, (\d+) read, (\d+) lost, '
                   r'(\d+) doubled, (\d+) out of order')
@@ -49,9 +48,7 @@ def produce(acks, fail):
         wait_for('records', lambda: sum(ends()) > before + RATE)
         old = leader()
         fail(old)
-        seconds = time_until('another leader',
-                             lambda: leader() not in (None, -1, old))
-        print('broker %d does not lead any more after %.2f s' % (old, seconds))
+        wait_for('another leader', lambda: leader() not in (None, -1, old))
         run('barnabas dev resume %d' % old)
         wait_for('all replicas in sync', all_in_sync)
         goal = max(before + RECORDS_MIN, sum(ends()) + RATE)

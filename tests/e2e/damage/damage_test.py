@@ -2,6 +2,7 @@
 
 import base64
 import fcntl
+import functools
 import json
 import pathlib
 import shutil
@@ -11,7 +12,7 @@ import subprocess
 import sys
 import unittest
 
-from harness import commands, dev_cluster
+from harness import commands, dev_cluster, rotation
 from harness.commands import ask, run, wait_for
 from harness.sql_topics import produce_malformed
 
@@ -50,6 +51,7 @@ def broker(number):
                 if one['id'] == number)
 
 
+@functools.cache
 def address_of(number):
     return next(f'{one["host"]}:{one["port"]}'
                 for one in broker(number)['endpoints']
@@ -61,6 +63,9 @@ def call(address, method, request):
                check=False).stdout
 
 
+@rotation.one_of('test_a_damaged_header_ends_no_consumer',
+                 'test_the_python_consumer_gets_every_record',
+                 'test_a_reader_at_a_follower_continues_at_the_leader')
 class DamageTest(unittest.TestCase):
 
     def create(self, replicas=(100, 101, 102), settings=''):
@@ -366,7 +371,7 @@ class DamageTest(unittest.TestCase):
         self.create(settings='-c cleanup.policy=compact,delete')
         self.start(f'barnabas bench produce {self.topic} --keys 300 '
                    '--rate 1000 --size 200 --duration 5m')
-        for step in range(1, 5):
+        for step in range(1, 5 if rotation.ALL_CASES else 3):
             wait_for('records', lambda step=step: self.stored() > 500 * step,
                      PATIENCE_S)
             # Only the leader compacts on request.

@@ -9,17 +9,20 @@ import ssl
 import sys
 import unittest
 
+from harness import rotation
 from harness.commands import time_until, wait_for
 from harness.seed import SEED
 from tls_cluster import GREETING, HOST, PATIENCE_S, Cluster
 
 FILES = ('ca.crt', 'tls.crt', 'tls.key')
+# Records per second.
+RATE = 200 if rotation.ALL_CASES else 20
 
 
 class ChangesTest(unittest.TestCase):
 
-    def start(self, size, mode):
-        self.cluster = Cluster(sys.argv[1:4], size)
+    def start(self, size, mode, controllers=None):
+        self.cluster = Cluster(sys.argv[1:4], size, controllers=controllers)
         self.addCleanup(self.cluster.close)
         self.cluster.start_all(mode)
         return self.cluster
@@ -53,10 +56,10 @@ class ChangesTest(unittest.TestCase):
 
     def test_three_rolling_restarts_lead_to_tls(self):
         cluster = self.start(3, '')
-        with cluster.load('plaintext'):
+        with cluster.load('plaintext', RATE):
             self.roll('allow')
         cluster.flags = cluster.flags_of('user')
-        with cluster.load('tls'):
+        with cluster.load('tls', RATE):
             self.roll('prefer')
             self.roll('require')
         # Brokers call each other's client listeners for groups.
@@ -70,7 +73,8 @@ class ChangesTest(unittest.TestCase):
     def test_all_files_change_in_any_order(self):
         print('seed', SEED)
         chance = random.Random(SEED)
-        cluster = self.start(3, 'require')
+        cluster = self.start(3, 'require',
+                             controllers=3 if rotation.ALL_CASES else 1)
         root = cluster.folder
         cluster.issue_user('observer')
         cluster.run('security', 'certs', 'init', 'next')
@@ -82,7 +86,7 @@ class ChangesTest(unittest.TestCase):
         steps = [(owner, name) for owner in owners for name in FILES]
         chance.shuffle(steps)
 
-        with cluster.load('rotation'):
+        with cluster.load('rotation', RATE):
             key = (root / 'ca/ca.key').read_text()
             for owner, bad in zip(owners, itertools.cycle(['', key[:99], key])):
                 (root / owner / 'tls.key').write_text(bad)
@@ -96,9 +100,8 @@ class ChangesTest(unittest.TestCase):
                 # Part of the scenario: the file is incomplete for this time.
                 select.select([], [], [], chance.random())
                 (root / owner / name).write_text(text)
-            took = time_until('the new certificates', lambda: all(
+            wait_for('the new certificates', lambda: all(
                 map(self.uses_its_files, cluster.nodes)), PATIENCE_S)
-            print(f'new certificates were used after {took:.1f} s')
 
             streams = [self.connect(node, 'observer') for node in cluster.nodes]
             for stream in streams:

@@ -64,7 +64,7 @@ class PlaintextTest(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(sys.argv[1:4], 3)
+        cls.cluster = Cluster(sys.argv[1:4], 3, controllers=1)
         cls.addClassCleanup(cls.cluster.close)
         cls.cluster.start_all(cls.mode)
         cls.relay = Relay(cls.cluster.port(LEADER, 'peer'))
@@ -135,7 +135,7 @@ class TlsTest(PlaintextTest):
 
 class HangingWriteTest(unittest.TestCase):
     def test_streams_outlast_a_write_on_the_thread_of_the_sockets(self):
-        cluster = Cluster(sys.argv[1:4], 3)
+        cluster = Cluster(sys.argv[1:4], 3, controllers=1)
         self.addCleanup(cluster.close)
         cluster.start_all('')
         cluster.ask('topic', 'create', 't', '-p', '3', '-r', '3')

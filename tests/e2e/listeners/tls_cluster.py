@@ -27,7 +27,8 @@ class Cluster:
     """Nodes with certificates from the CA "ca", and the client "user"."""
 
     def __init__(self, programs: list[str], size: int,
-                 below: str | None = None) -> None:
+                 below: str | None = None,
+                 controllers: int | None = None) -> None:
         self.programs = {os.path.basename(path): os.path.abspath(path)
                          for path in programs}
         self.cleanup = contextlib.ExitStack()
@@ -37,7 +38,7 @@ class Cluster:
         self.environment = {'HOME': str(self.folder)} | {
             name: value for name, value in os.environ.items()
             if name.endswith('SAN_OPTIONS')}
-        self.controllers = list(range(1, size + 1))
+        self.controllers = list(range(1, (controllers or size) + 1))
         self.brokers = list(range(FIRST_BROKER, FIRST_BROKER + size))
         self.nodes = self.controllers + self.brokers
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
@@ -184,14 +185,14 @@ class Cluster:
                 return 0, str(error)
 
     @contextlib.contextmanager
-    def load(self, topic: str) -> Iterator[None]:
+    def load(self, topic: str, rate: int) -> Iterator[None]:
         """Produces during the block, and then verifies every record."""
         self.ask('topic', 'create', topic, '-p', '3', '-r', '3', '-c',
                  'min.insync.replicas=2')
         process = self.spawn(
             'barnabas', 'bench', 'produce', topic, '--verify', '--acks', 'all',
-            '--rate', '200', '--duration', '15m', '-o', 'json', *self.access(),
-            stdout=subprocess.PIPE)
+            '--rate', str(rate), '--duration', '15m', '-o', 'json',
+            *self.access(), stdout=subprocess.PIPE)
         self.run('consume', topic, '--from-beginning', '-n', '1', '-f', '%o',
                  *self.access())
         yield
