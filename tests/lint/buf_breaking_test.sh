@@ -9,6 +9,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/new_files.sh"
 configured_by proto/buf.yaml
 has_changed 'proto/*.proto' || exit 0
 need "$NPM/buf"
+exit_if_passed proto
 
 # In this commit, Header.raw_name is named name_bytes.
 RENAMED_AFTER=63146cd8d5e332179bb4fd1b2f7825dd1b3a6807
@@ -29,11 +30,16 @@ for BASE in "$RELEASE" "$BASE" "$RENAMED_AFTER"; do
   "$NPM/buf" breaking "$TREE/proto" --against "$earlier"
 done
 
+# The following cases need only record.proto, and buf is faster without the rest.
+only_record() { find "$1" -name '*.proto' ! -name record.proto -delete; }
+only_record "$earlier"
+
 # refuses RULE SED-SCRIPT: buf reports this change of record.proto.
 refuses() {
   local changed
   changed=$(mktemp -d "$TEST_TMPDIR/changed.XXXXXX")
   cp -r "$TREE/proto/." "$changed"
+  only_record "$changed"
   sed -i "$2" "$changed/barnabas/v1/record.proto"
   if "$NPM/buf" breaking "$changed" --against "$earlier" --error-format json \
     > "$changed/report" || ! grep -q "\"$1\"" "$changed/report"; then
@@ -49,3 +55,4 @@ refuses FIELD_SAME_TYPE 's/bytes raw_name/string raw_name/'
 refuses FIELD_NO_DELETE '/raw_name = 3/d'
 refuses FILE_SAME_GO_PACKAGE 's|go_package = "barnabas/v1"|go_package = "a/b"|'
 refuses FILE_SAME_JAVA_PACKAGE '/^package /a option java_package = "a.b";'
+remember_pass

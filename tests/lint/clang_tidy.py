@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs clang-tidy over C++ files in few translation units.
 
-    clang_tidy.py [--cache FOLDER] FILE…
+    clang_tidy.py [--fast] [--cache FOLDER] FILE…
 
 Run it in the workspace, with relative paths.
 
@@ -10,6 +10,8 @@ Abseil, which every source includes. So the files are not checked one by one:
 one translation unit includes many files, in the order of their folders. Sources
 that define the same name in an unnamed namespace do not compile together; the
 compiler finds them, and they go to the next unit.
+
+With --fast, similar warnings of the compiler replace the two slowest checks.
 
 With --cache, a file that has passed is not checked again until its content, the
 configuration or this program changes.
@@ -27,7 +29,10 @@ import sys
 import tempfile
 from collections.abc import Iterator
 
-_FLAGS = ['-std=c++20', '-I.', '-w']
+_FLAGS = ['-std=c++20', '-I.', '-Wno-everything']
+_FAST = ['--checks=-bugprone-reserved-identifier,-bugprone-stringview-nullptr,'
+         'clang-diagnostic-reserved-*,clang-diagnostic-nonnull',
+         '--extra-arg=-Wreserved-identifier', '--extra-arg=-Wnonnull']
 # Limits the memory of clang-tidy, and the work that a clash of names repeats.
 _UNIT_FILES_MAX = 200
 # Programs define these functions, so each file gets its own names for them.
@@ -96,11 +101,12 @@ def make_units(files: list[str], unit: str,
 
 
 def check(unit: str, members: list[str], files: list[str],
-          flags: list[str]) -> tuple[set[str], str]:
+          flags: list[str], fast: bool) -> tuple[set[str], str]:
     """Returns those of `files` that have not passed, and the findings."""
     names = '|'.join(re.escape(file) for file in files)
     result = subprocess.run(
         ['clang-tidy-14', '--quiet', '--config-file=.clang-tidy',
+         *(_FAST if fast else []),
          f'--header-filter=(^|/)({names})$', unit, '--', *flags],
         capture_output=True, text=True, check=False)
     if result.returncode != 0:
@@ -114,9 +120,9 @@ def check(unit: str, members: list[str], files: list[str],
     return failed, result.stdout
 
 
-def receipt(cache: pathlib.Path, file: str) -> pathlib.Path:
+def receipt(cache: pathlib.Path, file: str, fast: bool) -> pathlib.Path:
     """Returns the path that exists if this content of `file` has passed."""
-    digest = hashlib.sha256(file.encode())
+    digest = hashlib.sha256(f'{file} {fast}'.encode())
     for path in (file, '.clang-tidy', __file__):
         digest.update(pathlib.Path(path).read_bytes())
     return cache / digest.hexdigest()
@@ -124,6 +130,7 @@ def receipt(cache: pathlib.Path, file: str) -> pathlib.Path:
 
 def main() -> int:
     parser = argparse.ArgumentParser()
+    parser.add_argument('--fast', action='store_true')
     parser.add_argument('--cache', type=pathlib.Path)
     parser.add_argument('files', nargs='+')
     options = parser.parse_args()
@@ -131,7 +138,8 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as folder:
         cache = options.cache or pathlib.Path(folder)
         cache.mkdir(parents=True, exist_ok=True)
-        receipts = {file: receipt(cache, file) for file in options.files}
+        receipts = {file: receipt(cache, file, options.fast)
+                    for file in options.files}
         # Tests come last, so that the other units need no GoogleTest.
         files = sorted(
             (file for file in receipts if not receipts[file].exists()),
@@ -145,7 +153,7 @@ def main() -> int:
             print(f'Unit of {len(members)} files, {members[0]} to '
                   f'{members[-1]}', flush=True)
             found, text = ((set(members), errors) if errors else
-                           check(unit, members, files, flags))
+                           check(unit, members, files, flags, options.fast))
             failed |= found
             print(text, end='', flush=True)
         # Any unit can have a finding in a header, so receipts are written last.

@@ -6,5 +6,5 @@ source "$(dirname "${BASH_SOURCE[0]}")/new_files.sh"
 need clang-tidy-14 --full
 
 new_files '*.cc' '*.h'
-python3 -B "$TREE/tests/lint/clang_tidy.py" \
+python3 -B "$TREE/tests/lint/clang_tidy.py" --fast \
   --cache "$HOME/.cache/barnabas/clang-tidy" "${FILES[@]:0:20}"

@@ -8,17 +8,18 @@ need clang-tidy-14 --full
 
 cd "$TEST_TMPDIR"
 cp "$TREE/.clang-tidy" .
+# The sources define std::move, because a library header takes seconds to check.
 for name in one two; do
   cat > "$name.cc" <<END
-#include <string>
-#include <utility>
+namespace std { template <typename T> T&& move(T& t) { return (T&&)t; } }
 namespace {
-std::string Join(std::string text) {
-  std::string other = std::move(text);
-  return other + text;  // used after it was moved
+struct Text { Text(); Text(Text&&) noexcept; int size; };
+int Join(Text text) {
+  Text other = std::move(text);
+  return other.size + text.size;  // used after it was moved
 }
 }  // namespace
-std::string Use_$name() { return Join("$name"); }
+int Use_$name() { return Join({}); }
 END
 done
 echo 'int Good() { return 1; }' > good.cc
@@ -66,6 +67,9 @@ template <typename T> double Ratio(T a, T b) { return 1.0 * (a / b); }
 END
 printf '#include "ratio.h"\ndouble Third() { return Ratio(1, 3); }\n' > third.cc
 fails_twice 'ratio.h:2:.*bugprone-integer-division' ratio.h third.cc
+
+echo 'int __reserved;' > reserved.cc
+fails_twice 'reserved.cc:1:.*reserved-identifier' --fast reserved.cc
 
 # Programs share a unit.
 echo 'int main() { return 0; }' | tee first.cc > second.cc

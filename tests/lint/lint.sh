@@ -5,6 +5,8 @@
 TREE=$(dirname "$(dirname "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")")")
 NPM=$HOME/.cache/barnabas/npm/node_modules/.bin
 PYTHON_TOOLS=$HOME/.cache/barnabas/python
+# With huge pages, the linters have fewer page faults.
+export GLIBC_TUNABLES=glibc.malloc.hugetlb=1
 
 # need PROGRAM [OPTION]: fails with instructions if the program is missing,
 # because a lint that is skipped silently is useless. OPTION is the option of
@@ -59,4 +61,25 @@ ours() {
     -o -path './proto/google' -prune -o -path './proto/grpc' -prune \
     -o -type f '(' "${expression[@]:1}" ')' -printf '%P\n' |
     only_changed | sort | tr '\n' '\0')
+}
+
+# exit_if_passed PATH…: ends the test if it has called remember_pass with the same
+# content of these files and folders, and with the same configuration. The paths
+# are relative to the workspace.
+exit_if_passed() {
+  local digest
+  digest=$(sha256sum < "$0" && cd "$TREE" &&
+    find "$@" tests/lint tools/setup -xtype f -print0 | sort -z |
+    xargs -0 sha256sum)
+  digest=$(sha256sum <<< "$digest")
+  receipt=${LINT_RECEIPTS:-$HOME/.cache/barnabas/lint}/${digest%% *}
+  if [ -e "$receipt" ]; then
+    echo "These files have passed before."
+    exit 0
+  fi
+}
+
+remember_pass() {
+  mkdir -p "${receipt%/*}"
+  touch "$receipt"
 }

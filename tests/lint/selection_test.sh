@@ -4,12 +4,14 @@
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lint.sh"
 unset BARNABAS_CHANGED XML_OUTPUT_FILE
+export LINT_RECEIPTS=$TEST_TMPDIR/receipts
 
 git init -q "$TEST_TMPDIR/tree"
 cd "$TEST_TMPDIR/tree"
 mkdir -p tests proto .ci tools/cli/console/page
 cp -r "$TREE/tests/lint" tests
 cp "$TREE/.clang-format" .
+touch tools/setup
 echo 'import os' > old.py
 git add -A
 git -c user.name=test -c user.email=test -c commit.gpgsign=false \
@@ -60,3 +62,14 @@ selects typescript tools/cli/console/page/bad.js tests/lint/eslint.json
 selects mypy tools/bad tools/setup
 selects ruff tools/bad tests/lint/ruff.toml
 BARNABAS_CHANGED=good.cc passes buf_breaking
+
+# A pass is remembered until a file or the configuration changes.
+rm bad.cc
+passes clang_format
+passes clang_format
+[[ $output == *'passed before'* ]] || fail "clang_format has checked again"
+echo 'int  good ;' > good.cc
+reports clang_format good.cc
+echo 'int good;' > good.cc
+echo '{UseCRLF: true, DeriveLineEnding: false}' > .clang-format
+reports clang_format good.cc

@@ -7,6 +7,7 @@ configured_by tests/lint/eslint.json
 has_changed 'tools/cli/console/page/*' || exit 0
 need /usr/bin/tsc
 need "$NPM/eslint"
+exit_if_passed tools/cli/console/page
 
 cd "$TREE/tools/cli/console/page"
 "$NPM/eslint" --no-eslintrc --config "$TREE/tests/lint/eslint.json" ./*.js
@@ -17,3 +18,4 @@ cd "$TREE/tools/cli/console/page"
   echo "the files of the page have more than 175 KiB" >&2
   exit 1
 }
+remember_pass

@@ -20,6 +20,9 @@ def defined(text: str) -> frozenset[str]:
 def check(source: Source, known: Set[str]) -> Iterator[Finding]:
     if not (source.is_cpp or source.path.endswith('.md')):
         return
+    # This search is much faster, and most files have no match.
+    if not re.search(r'[A-Z]\d', source.text):
+        return
     for number, line in enumerate(source.lines, 1):
         for name in _NAME.findall(line):
             if name not in known:

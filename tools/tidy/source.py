@@ -1,19 +1,21 @@
 """A source file: its text, its lines, and its code without comments."""
 
+import functools
 import re
 
 _TOKEN = re.compile(
-    r'(?P<comment>//[^\n]*|/\*.*?\*/)'
+    # The lookahead only makes the search faster.
+    r'(?=[/R"\'])(?:(?P<comment>//[^\n]*|/\*.*?\*/)'
     r'|(?P<raw>R"(?P<mark>[^()\s\\]{0,16})\(.*?\)(?P=mark)")'
     r'|(?P<string>"(?:\\.|[^"\\\n])*")'
-    r"|(?P<char>(?<!\w)'(?:\\.|[^'\\\n])+')",
+    r"|(?P<char>(?<!\w)'(?:\\.|[^'\\\n])+'))",
     re.DOTALL)
 _DIRECTIVE = re.compile(r'^[ \t]*#(?:[^\n]*\\\n)*[^\n]*', re.MULTILINE)
 _INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
 
 
 def _blank(text):
-    return re.sub(r'[^\n]', ' ', text)
+    return '\n'.join([' ' * len(line) for line in text.split('\n')])
 
 
 def _blank_token(match):
@@ -39,9 +41,11 @@ class Source:
         # blanked.
         self.code = _TOKEN.sub(_blank_token, text) if self.is_cpp else text
         self.code_lines = self.code.split('\n')
-        # Like `code`, with preprocessor lines blanked as well.
-        self.bare = _DIRECTIVE.sub(
-            lambda match: _blank(match.group(0)), self.code)
+
+    @functools.cached_property
+    def bare(self):
+        """Like `code`, with preprocessor lines blanked as well."""
+        return _DIRECTIVE.sub(lambda match: _blank(match.group(0)), self.code)
 
     def includes(self):
         """Yields (line number, '<' or '"', path) of each #include."""

@@ -14,6 +14,9 @@ class Banned:
 
     def __init__(self, pattern, allowed, advice):
         self.pattern = re.compile(pattern)
+        # Without a leading assertion, a search is many times faster.
+        self.candidate = re.compile(
+            re.sub(r'\\b|\(\?<![^)]*\)', '', pattern))
         self.allowed = allowed
         self.advice = advice
 
@@ -64,11 +67,14 @@ REFUSED_NAMES = re.compile(
 _FRIEND_CLASS = re.compile(r'^\s*friend\s+(class|struct)\b')
 
 # Split, so that this file does not violate its own rule.
-_UNFINISHED = re.compile(r'\b(TO' r'DO|FIX' r'ME|XX' r'X|HA' r'CK)\b')
+_MARKS = ('TO' + 'DO', 'FIX' + 'ME', 'XX' + 'X', 'HA' + 'CK')
+_UNFINISHED = re.compile(r'\b(%s)\b' % '|'.join(_MARKS))
 
 
 def check_calls(source, pure):
-    bans = [ban for ban in BANNED if not source.path.startswith(ban.allowed)]
+    code = '\n'.join(map(str.strip, source.code_lines))
+    bans = [ban for ban in BANNED if not source.path.startswith(ban.allowed)
+            and ban.candidate.search(code)]
     for number, line in enumerate(source.code_lines, 1):
         # The patterns are slow, and indentation and comments are only spaces.
         line = line.strip()
@@ -87,6 +93,8 @@ def check_calls(source, pure):
 
 def check_names(source):
     for number, line in enumerate(source.code_lines, 1):
+        if 'class' not in line and 'struct' not in line:
+            continue
         match = REFUSED_NAMES.search(line)
         if match:
             yield Finding(source.path, number, 'refused-name',
@@ -99,6 +107,8 @@ def check_names(source):
 
 
 def check_unfinished(source):
+    if not any(word in source.text for word in _MARKS):
+        return
     for number, line in enumerate(source.lines, 1):
         match = _UNFINISHED.search(line)
         if match:
