@@ -160,4 +160,4 @@ put "usr/share/doc/$package/copyright" < "$here/copyright"
 dpkg-gencontrol "-p$package" "-P$tree"
 chmod -R u=rwX,go=rX,g-s "$tree"
 find "$tree" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
-dpkg-deb --root-owner-group -Zgzip -z6 --build "$tree" "$output" > /dev/null
+dpkg-deb --root-owner-group -Zgzip -z5 --build "$tree" "$output" > /dev/null

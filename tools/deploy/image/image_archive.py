@@ -14,6 +14,8 @@ import pathlib
 import tarfile
 
 _MEDIA_TYPE = 'application/vnd.oci.image.'
+# Higher levels take much longer, and save only 1 % of the size.
+GZIP_LEVEL = 5
 
 
 @dataclasses.dataclass(frozen=True)
@@ -78,7 +80,8 @@ def pack(name: str, tag: str, architecture: str, created: int, config: dict,
     time = datetime.datetime.fromtimestamp(created, datetime.UTC).isoformat()
     archives = [tar(layer) for layer in layers]
     layer_blobs = [
-        add_blob('layer.v1.tar+gzip', gzip.compress(archive, 7, mtime=0))
+        add_blob('layer.v1.tar+gzip',
+                 gzip.compress(archive, GZIP_LEVEL, mtime=0))
         for archive in archives]
     config_blob = add_blob('config.v1+json', _json({
         **platform, 'created': time, 'config': config,

@@ -20,7 +20,7 @@ import zipfile
 from pathlib import Path
 
 from tools.deploy import libraries
-from tools.deploy.image.image_archive import Entry, Tree, tar
+from tools.deploy.image.image_archive import GZIP_LEVEL, Entry, Tree, tar
 
 _VERSION = os.environ['VERSION']
 _TIME = int(os.environ['SOURCE_DATE_EPOCH'])
@@ -102,7 +102,8 @@ def _only_in_tarball(root: Path) -> Tree:
 def _write_tarball(folder: Path, tree: Tree) -> None:
     name = f'barnabas-{_VERSION}-linux-{os.environ["DEB_HOST_ARCH"]}'
     archive = tar({f'{name}/{path}': tree[path] for path in tree}, _TIME)
-    (folder / f'{name}.tar.gz').write_bytes(gzip.compress(archive, 6, mtime=0))
+    (folder / f'{name}.tar.gz').write_bytes(
+        gzip.compress(archive, GZIP_LEVEL, mtime=0))
 
 
 def _record_line(path: str, content: bytes) -> str:
@@ -137,7 +138,8 @@ def _write_wheel(folder: Path, runtime: Tree) -> None:
         for path, entry in tree.items():
             member = zipfile.ZipInfo(path, date)
             member.external_attr = (stat.S_IFREG | entry.mode) << 16
-            wheel.writestr(member, entry.content or b'', zipfile.ZIP_DEFLATED)
+            wheel.writestr(member, entry.content or b'', zipfile.ZIP_DEFLATED,
+                           GZIP_LEVEL)
 
 
 def pack(folder: Path, debs: list[str]) -> None:
