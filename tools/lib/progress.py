@@ -3,7 +3,8 @@
 progress.sh calls it. With --bazel, it replaces the status that Bazel draws with
 --curses=yes, and copies all other output. With --redraw, it updates one line of
 a terminal. Otherwise it prints a line every 20 seconds. It forwards SIGTERM,
-and ends with the exit code of the stage.
+and ends with the exit code of the stage. A stage that runs within another stage
+shows no progress of its own.
 """
 
 import argparse
@@ -19,6 +20,7 @@ from pathlib import Path
 from estimate import Estimate
 
 _LINE_INTERVAL_SECONDS = 20
+_IN_STAGE = 'BARNABAS_IN_STAGE'
 _ERASE = re.compile(r'\x1b\[1A|\x1b\[K')
 _COLOUR = re.compile(r'\x1b\[[\d;]*m')
 _STATUS = re.compile(r'\[[\d,]+ / [\d,]+\]|(Loading|Analyzing):|'
@@ -96,7 +98,8 @@ def follow(options: argparse.Namespace, estimate: Estimate) -> int:
     # The terminal also sends Ctrl-C to the stage, whose last output must show.
     signal.signal(signal.SIGINT, lambda *_: None)
     pipe = subprocess.PIPE if options.bazel else None
-    stage = subprocess.Popen(options.command, stdout=pipe, stderr=pipe)
+    stage = subprocess.Popen(options.command, stdout=pipe, stderr=pipe,
+                             env=os.environ | {_IN_STAGE: '1'})
     signal.signal(signal.SIGTERM, lambda *_: stage.terminate())
     output, display = BazelOutput(), Display(options.redraw)
     # Standard output has the logs of failed tests, and no status.
@@ -118,6 +121,8 @@ def follow(options: argparse.Namespace, estimate: Estimate) -> int:
             return stage.returncode
         now = time.monotonic() - began
         estimate.observe(now, output.status)
+        if _IN_STAGE in os.environ:
+            continue
         minutes, seconds = divmod(int(options.elapsed + now), 60)
         tests = re.search(r' [\d,]+ / [\d,]+ tests(, \d+ failed)?',
                           output.status)
