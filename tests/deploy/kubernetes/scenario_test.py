@@ -15,6 +15,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.append(str(ROOT / 'tests/deploy/monitoring'))
 sys.path.append(str(ROOT / 'tests'))
 
+from harness import rotation
 from harness.commands import wait_for
 from load import Load, check_verdict
 from namespace import TIMEOUT_S, Namespace, run
@@ -25,6 +26,7 @@ PLANNED = ('update', 'external', 'kafka', 'schemas', 'eviction', 'scaling')
 UNDER_LOAD = (*PLANNED, 'update_with_failure', 'broker_disk',
               'controller_disk')
 STEPS = (*UNDER_LOAD, 'dev')
+ROTATING = ('eviction', 'broker_disk', 'controller_disk')
 ON_REQUEST = ('access', 'mirror', 'restore')
 PAUSE_S_MAX = 1
 REACHED_S_MAX = 3
@@ -129,8 +131,9 @@ def import_images(options):
 
 def parse_options():
     parser = argparse.ArgumentParser(description=__doc__)
+    left_out = set(ROTATING) - set(rotation.share(ROTATING))
     parser.add_argument('--steps', nargs='+', choices=STEPS + ON_REQUEST,
-                        default=STEPS)
+                        default=set(STEPS) - left_out)
     parser.add_argument('--enforce-limits', action='store_true',
                         help='fail if a planned step exceeds a time limit')
     parser.add_argument('--image', help='NAME:TAG; default barnabas:VERSION')

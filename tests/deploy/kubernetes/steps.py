@@ -261,7 +261,7 @@ class Installation:
                    'components: [../../components/external]\n')
         tls = tls_context(self._folder / 'shop')
         recording = Recording({pod: _MetricsReader(self._namespace, pod, tls)
-                               for pod in before}, interval_s=2)
+                               for pod in before}, interval_s=5)
         with recording.in_background():
             self._follow('Update')
         for name, pod in self._nodes().items():
@@ -273,11 +273,12 @@ class Installation:
         assert not paged, f'alerts paged during the update: {paged}'
         print('No alert paged. Pending:', recording.alerts('page', 'pending'))
 
-    def _is_kept(self, role):
-        """Whether the last pod is to be replaced, and its server still runs."""
-        pod = self._nodes()[f'barnabas-{role}-2']
-        return ('deletionTimestamp' in pod['metadata'] and
-                'running' in pod['status']['containerStatuses'][0]['state'])
+    def _are_kept(self):
+        """Whether the last pods are to be replaced, and their servers run."""
+        nodes = self._nodes()
+        return all('deletionTimestamp' in pod['metadata'] and
+                   'running' in pod['status']['containerStatuses'][0]['state']
+                   for pod in (nodes[f'barnabas-{role}-2'] for role in _ROLES))
 
     def update_with_failure(self):
         """Updates while the first controller and the first broker are down."""
@@ -290,16 +291,17 @@ class Installation:
                          'state'], TIMEOUT_S)
             self._edit(f'base/config/{role}.yaml', r'\Z', '# Again.\n')
         self._namespace.kubectl('apply', '-k', self._folder / 'overlays/tls')
-        wait_for('the update to begin', lambda: all(map(self._is_kept, _ROLES)),
-                 TIMEOUT_S)
+        wait_for('the update to begin', self._are_kept, TIMEOUT_S)
         # Each round needs the quorum, and two brokers.
         end = time.monotonic() + 15
         while time.monotonic() < end:
+            # The pause only limits the rate of the rounds.
+            time.sleep(min(3, max(0, end - time.monotonic())))
             for command in (('topic', 'create', 'kept', '-r', '2'),
                             ('topic', 'delete', 'kept', '--yes')):
                 self._namespace.kubectl('exec', 'barnabas-broker-1', '--',
                                         'barnabas', *command)
-            assert all(map(self._is_kept, _ROLES)), self._nodes()
+            assert self._are_kept(), self._nodes()
         self._follow('Update while a pod is down')
 
     def removal(self):

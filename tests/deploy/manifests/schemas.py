@@ -59,10 +59,17 @@ def _check_custom(item):
         raise _violation(item, error['loc'], error['msg']) from None
 
 
+# The overlays have most of their objects in common.
+@functools.cache
+def _check_object(text):
+    item = json.loads(text)
+    if item['apiVersion'] in _CUSTOM_RESOURCES:
+        _check_custom(item)
+    else:
+        for version in _KUBERNETES_VERSIONS:
+            _check_built_in(item, version)
+
+
 def check(overlay):
     for item in overlay.objects:
-        if item['apiVersion'] in _CUSTOM_RESOURCES:
-            _check_custom(item)
-        else:
-            for version in _KUBERNETES_VERSIONS:
-                _check_built_in(item, version)
+        _check_object(json.dumps(item))

@@ -13,6 +13,7 @@ import sys
 import time
 import unittest
 
+from harness import rotation
 from harness.commands import wait_for
 from monitored_cluster import PATIENCE_S, MonitoredCluster, barnabas, producing
 
@@ -27,6 +28,13 @@ def wait_until_healthy():
     barnabas('cluster health --exit-when-healthy --timeout 100s')
 
 
+@rotation.one_of('test_a_replica_that_producers_need_is_killed',
+                 'test_two_of_three_brokers_are_killed',
+                 'test_two_of_three_controllers_are_killed')
+@rotation.one_of('test_a_disk_has_less_space_than_its_reserve',
+                 'test_the_only_copy_of_a_log_is_damaged',
+                 'test_a_lost_log_with_other_copies_is_only_a_ticket',
+                 'test_a_certificate_expires_tomorrow')
 class FaultsTest(unittest.TestCase):
 
     @classmethod
@@ -91,7 +99,8 @@ class FaultsTest(unittest.TestCase):
     def test_a_rolling_restart_under_load_pages_nobody(self):
         # One recording has the transitions in real time. In the other one,
         # each node stays down for longer than any paging alert waits.
-        real_time = self.cluster.recording(interval_s=1)
+        real_time = self.cluster.recording(
+            interval_s=1 if rotation.ALL_CASES else 5)
         with producing('orders'), real_time.in_background():
             for node in CONTROLLERS + BROKERS:
                 with self.cluster.without(node, stop=signal.SIGTERM):

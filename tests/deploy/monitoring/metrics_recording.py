@@ -121,10 +121,10 @@ class Recording:
                  f'severity="{severity}", alertstate="{state}"}}[{seconds}s]))'
                  ' or vector(0)')
         output = promtool.test_rules([{
-            'input_series': list(self._input_series()),
+            'input_series': list(self._input_series(severity)),
             'promql_expr_test': [{
                 'expr': query, 'eval_time': f'{seconds - self._interval_s}s'}],
-        }], f'{self._interval_s}s').stdout
+        }], f'{self._interval_s}s', severity).stdout
         result = output.partition('got:')[2]
         assert '{} 0' in result, f'promtool gave no result: {output}'
         found = re.findall(r'\{alertname="(\w+)"\} ([\d.E+]+)', result)
@@ -132,10 +132,13 @@ class Recording:
         return {name: round(float(count)) * self._interval_s
                 for name, count in found}
 
-    def _input_series(self):
+    def _input_series(self, severity):
+        rules = promtool.shipped_rules(severity)
         for node, scrapes in self._scrapes.items():
             for key in sorted(set().union(*scrapes)):
                 metric, labels = key
+                if metric not in rules:
+                    continue
                 yield {
                     'series': f'{metric}{{job="barnabas",'
                               'barnabas_cluster="test",'

@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import pwd
+import re
 import shutil
 import subprocess
 import tempfile
@@ -30,10 +31,20 @@ def run(*arguments):
                           timeout=300, check=False)
 
 
-def test_rules(tests, interval):
+def shipped_rules(severity=''):
+    """Returns the text of the groups that have an alert of this severity."""
+    head, *groups = re.split(r'(?m)^(?=  - name: )', RULES.read_text())
+    groups = [group for group in groups if f'severity: {severity}' in group]
+    assert groups, f'no alert has the severity {severity}'
+    return head + ''.join(groups)
+
+
+def test_rules(tests, interval, severity=''):
     """Runs `promtool test rules` with these tests of the shipped rules."""
-    with tempfile.NamedTemporaryFile('w', suffix='.yaml') as file:
-        json.dump({'rule_files': [str(RULES)], 'evaluation_interval': interval,
+    with (tempfile.NamedTemporaryFile('w', suffix='.yaml') as rules,
+          tempfile.NamedTemporaryFile('w', suffix='.yaml') as file):
+        print(shipped_rules(severity), file=rules, flush=True)
+        json.dump({'rule_files': [rules.name], 'evaluation_interval': interval,
                    'tests': [{'interval': interval, **test} for test in tests]},
                   file)
         file.flush()

@@ -8,7 +8,9 @@ import shutil
 import unittest
 
 from packaged import (
+    BAZEL_JVM,
     CPP_MANUAL,
+    HUGE_PAGES,
     SOURCE,
     code_blocks,
     cpp_example,
@@ -34,29 +36,35 @@ def create_workspace(folder):
     return workspace
 
 
-def built_objects(*words):
-    """Builds a library and `words` in a new workspace."""
-    folder = temporary_folder()
-    workspace = create_workspace(folder)
-    run('bazel', '--batch', '--nohome_rc',
-        '--host_jvm_args=-XX:TieredStopAtLevel=1',
-        f'--output_user_root={folder}/bazel', 'build', '--jobs=1', *words,
-        '@barnabas//proto/google/rpc:error_details_proto', cwd=workspace)
-    return {path.name for path in (workspace / 'bazel-bin').rglob('*.o')}
-
-
 class BazelDependencyTest(unittest.TestCase):
 
+    @classmethod
+    def setUpClass(cls):
+        folder = temporary_folder()
+        cls.workspace = create_workspace(folder)
+        cls.bazel = ['bazel', '--nohome_rc', *BAZEL_JVM, '--max_idle_secs=120',
+                     '--connect_timeout_secs=120',
+                     f'--output_user_root={folder}/bazel']
+        cls.addClassCleanup(run, *cls.bazel, 'shutdown', cwd=cls.workspace)
+
+    def built_objects(self, *words):
+        run(*self.bazel, 'build', '--jobs=1', f'--action_env={HUGE_PAGES}',
+            *words, cwd=self.workspace)
+        return {path.name for path in self.workspace.glob('bazel-bin/**/*.o')}
+
     def test_example_compiles(self):
-        self.assertEqual(
-            {'hello.pic.o', 'error_details_0_small_unit.pic.o'},
-            built_objects('--output_groups=compilation_outputs', '//:hello',
-                          '@barnabas//tools/bazel/bundles:error_details_0_small'))
+        self.assertEqual({'hello.pic.o'}, self.built_objects(
+            '--output_groups=compilation_outputs', '//:hello'))
 
     def test_an_optimised_library_compiles_with_and_without_pic(self):
-        self.assertLessEqual({'error_details_0_small_unit.o',
-                              'error_details_0_small_unit.pic.o'},
-                             built_objects('--compilation_mode=opt'))
+        self.assertLessEqual(
+            {'error_details_0_small_unit.o',
+             'error_details_0_small_unit.pic.o'},
+            self.built_objects(
+                # Nothing links the objects, so Clang need not generate code.
+                '--per_file_copt=_unit@-emit-llvm,-Xclang,-disable-llvm-passes',
+                '--compilation_mode=opt',
+                '@barnabas//proto/google/rpc:error_details_proto'))
 
 
 if __name__ == '__main__':

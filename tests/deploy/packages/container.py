@@ -6,6 +6,7 @@ import subprocess
 import uuid
 
 from packaged import (
+    HUGE_PAGES,
     PACKAGES,
     SERVER_MANUAL,
     code_blocks,
@@ -108,7 +109,9 @@ class Server(Container):
         super().__init__(test, {'path': str(self.root)}, {
             'args': ['/lib/systemd/systemd', '--unit=multi-user.target'],
             'env': ['PATH=/usr/sbin:/usr/bin', 'HOME=/mnt', 'container=runc',
-                    'DEBIAN_FRONTEND=noninteractive', 'LANG=C.UTF-8'],
+                    'DEBIAN_FRONTEND=noninteractive', 'LANG=C.UTF-8',
+                    # For apt and g++. The units do not inherit it.
+                    HUGE_PAGES],
             'cwd': '/mnt', 'user': {'uid': 0, 'gid': 0},
             'capabilities': dict.fromkeys(
                 ('bounding', 'effective', 'permitted'), _CAPABILITIES),

@@ -12,6 +12,7 @@ import tomllib
 import unittest
 import zipfile
 
+from harness import rotation
 from packaged import (
     IMAGE,
     PACKAGES,
@@ -50,8 +51,8 @@ class FilesTest(unittest.TestCase):
             library, cwd=folder)
         # mandoc checks the pages in a fraction of the time.
         print(run('lintian', '--no-cfg', '--fail-on', 'error',
-                  '--dont-check-part', 'documentation/manual', *programs,
-                  folder / library.name))
+                  '--dont-check-part', 'documentation/manual',
+                  *rotation.share([*programs, folder / library.name])))
 
     def test_exposure_of_the_units_is_at_most_2(self):
         for role in (*ROLES, 'view@', 'mirror@'):
@@ -169,12 +170,12 @@ class FilesTest(unittest.TestCase):
         stamp = f'@(#)barnabas {VERSION} '.encode()
         changed = programs / 'barnabas-controller'
         changed.touch(0o755)
-        for message, old, new in (
+        for message, old, new in rotation.share([
                 ('controller needs GLIBC_2.38', b'GLIBC_2.34', b'GLIBC_2.38'),
                 ('so.6 needs GLIBC_2.36', b'libcrypto.so.3', b'libstdc++.so.6'),
                 ('does not search', b'$ORIGIN/..', b'$ORIGIN/xx'),
                 ('is not a program for', good[:18], good[:18] + b'\2'),
-                ('is not version', stamp, stamp + b'X')):
+                ('is not version', stamp, stamp + b'X')]):
             begin = good.index(old)
             changed.write_bytes(good[:begin] + new + good[begin + len(new):])
             with self.assertRaisesRegex(AssertionError, message):

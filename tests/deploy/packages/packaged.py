@@ -17,6 +17,10 @@ SERVER_MANUAL = 'docs/install.md'
 UPGRADE_MANUAL = 'docs/upgrade.md'
 CPP_MANUAL = 'docs/cpp-client.md'
 ROLES = ('controller', 'broker')
+# With these startup options, a short run of Bazel needs less CPU time.
+BAZEL_JVM = [f'--host_jvm_args=-XX:{option}' for option in (
+    'TieredStopAtLevel=1', '+UseTransparentHugePages', 'NewSize=256m')]
+HUGE_PAGES = 'GLIBC_TUNABLES=glibc.malloc.hugetlb=1'
 
 
 def run(*command, input='', **options):
@@ -32,13 +36,16 @@ def run(*command, input='', **options):
 def eventually(check):
     """Calls `check` until it raises no AssertionError; returns its result."""
     deadline = time.monotonic() + 120
+    pause_s = 0.2
     while True:
         try:
             return check()
         except AssertionError:
             if time.monotonic() > deadline:
                 raise
-        time.sleep(0.2)
+        time.sleep(pause_s)
+        # Most checks start programs.
+        pause_s = min(pause_s * 1.5, 1)
 
 
 def temporary_folder():

@@ -7,6 +7,7 @@ here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 : "${BARNABAS_SOURCE:=$(realpath "$here/../../..")}"
 : "${BARNABAS_PACKAGES:=$BARNABAS_SOURCE/out/package}"
 export BARNABAS_SOURCE BARNABAS_PACKAGES PATH=/usr/sbin:/usr/bin:/sbin:/bin
+export PYTHONPATH=$here:$here/../..
 
 isolated=()
 if grep -q '^from container import' "$here/$1"; then

@@ -3,6 +3,7 @@
 import unittest
 
 from container import Server
+from harness import rotation
 from packaged import (
     ROLES,
     SERVER_MANUAL,
@@ -136,7 +137,7 @@ class OneServerTest(unittest.TestCase):
         self.assertEqual('', server.shell('find /etc -name "barnabas*"'))
         self.assertEqual(data, server.shell(CHECKSUMS))
 
-    def test_another_disk_is_writable_only_when_the_unit_says_so(self):
+    def test_another_disk_is_writable_only_if_the_unit_says_so(self):
         server = self.server
         server.follow('Install')
         server.shell('install -d -o barnabas /srv/barnabas; '
@@ -200,4 +201,9 @@ class ThreeServersTest(unittest.TestCase):
 
 
 if __name__ == '__main__':
+    # portable_test.py runs the three servers with every seed.
+    if 'disk' not in (variants := rotation.share(['disk', 'three'])):
+        del OneServerTest.test_another_disk_is_writable_only_if_the_unit_says_so
+    if 'three' not in variants:
+        del ThreeServersTest
     unittest.main()

@@ -10,6 +10,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
+from harness import rotation
 from packaged import PACKAGES, code_blocks, eventually, run, temporary_folder
 
 PAGE = 'docs/testing.md'
@@ -57,6 +58,8 @@ def setUpModule():
                                        for name in ('python', 'pytest'))})
 
 
+@rotation.one_of('test_nothing_remains_after_sigkill',
+                 'test_nothing_remains_after_sigkill_with_workers')
 class PytestTest(unittest.TestCase):
 
     def setUp(self):

@@ -4,4 +4,4 @@
 #   run.sh TEST.py [ARGUMENT…]
 set -euo pipefail
 packages=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../packages
-PYTHONPATH=$packages exec "$packages/run.sh" "../suites/$1" "${@:2}"
+exec "$packages/run.sh" "../suites/$1" "${@:2}"

@@ -7,7 +7,14 @@ import shutil
 import unittest
 from pathlib import Path
 
-from packaged import PACKAGES, SOURCE, code_blocks, run, temporary_folder
+from packaged import (
+    BAZEL_JVM,
+    PACKAGES,
+    SOURCE,
+    code_blocks,
+    run,
+    temporary_folder,
+)
 
 PAGE = 'docs/testing.md'
 CLIENTS = Path.home() / '.cache/barnabas/clients'
@@ -136,7 +143,7 @@ class BazelTest(unittest.TestCase):
         # The exit code 3 means that the build succeeded and a test failed.
         cls.output = run(
             'sh', '-c', '"$@" 2>&1; test $? = 3', '-', *bazel, '--nohome_rc',
-            '--host_jvm_args=-XX:TieredStopAtLevel=1', 'test', '//...',
+            *BAZEL_JVM, 'test', '//...',
             '--nosandbox_debug', '--sandbox_default_allow_network=false',
             '--test_output=errors', '--test_arg=last', '--test_filter=filter',
             '--test_env=SHOW_FLAG=flag', *flags, cwd=cls.workspace,
