@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from harness import dev_cluster
+from harness import dev_cluster, rotation
 from harness.commands import run, wait_for
 
 from kafka import clients, installed
@@ -25,9 +25,10 @@ QUOTA_BYTES = 10_000
 FAILED = 'SASL_AUTHENTICATION_FAILED'
 
 
-def for_each_client(check: Callable[[str], None]) -> None:
+def with_clients(check: Callable[[str], None], shift: int) -> None:
+    """Each client logs in with every seed, in one of the three callers."""
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        list(pool.map(check, clients.MAIN))
+        list(pool.map(check, rotation.share(clients.MAIN, shift=shift)))
 
 
 def log_in(connection: wire.Connection, user: str,
@@ -132,7 +133,7 @@ class AccessTest(KafkaTest):
                             **self.options('SCRAM-SHA-256'))
             clients.produce(client, self.bootstrap, numbered('shop', [0]),
                             **self.options('OAUTHBEARER', password=str(token)))
-        for_each_client(check)
+        with_clients(check, shift=0)
 
     def test_clients_report_a_missing_right_and_a_wrong_password(self) -> None:
         def check(client: str) -> None:
@@ -142,7 +143,7 @@ class AccessTest(KafkaTest):
                         'PLAIN', password=password)) as producer:
                     producer.send(numbered('shop', [0]))
                     self.assertRegex(producer.first_error().lower(), error)
-        for_each_client(check)
+        with_clients(check, shift=1)
 
     def test_clients_are_throttled_without_an_error(self) -> None:
         small, = numbered('open', [0])
@@ -161,7 +162,7 @@ class AccessTest(KafkaTest):
                         producer.events('stored')) == len(producer.sent))
                     times.append(time.monotonic())
                 self.assertGreater(times[2] - times[0], 1)
-        for_each_client(check)
+        with_clients(check, shift=2)
 
     def test_kcat_logs_in_and_needs_a_right(self) -> None:
         for mechanism in WITH_PASSWORD:

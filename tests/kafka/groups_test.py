@@ -23,6 +23,9 @@ def revocations(member):
             for partition in event['partitions']}
 
 
+@rotation.one_of(
+    'test_both_tools_show_groups_of_all_protocols_alike',
+    'test_a_grpc_member_begins_where_kafkas_tool_has_set_the_offset')
 class GroupsTest(KafkaTest):
     """Each group has the name of its topic."""
 

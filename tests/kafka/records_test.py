@@ -51,11 +51,13 @@ class RecordsTest(KafkaTest):
     def assert_codec(self, codec, topic, places):
         """The batches at these places must be stored with that codec."""
         last = max(offset for _, partition, offset in places if partition == 0)
-        wait_for('the batches in their segment', lambda: any(
-            int(batch['lastOffset']) >= last
-            for batch in self.batches(topic, 0)))
+
+        def all_batches():
+            found = self.batches(topic, 0)
+            return found and int(found[-1]['lastOffset']) >= last and found
+        batches = wait_for('the batches in their segment', all_batches)
         self.assertEqual({codec}, {
-            batch['codec'] for batch in self.batches(topic, 0)
+            batch['codec'] for batch in batches
             if (topic, 0, int(batch['baseOffset'])) in places})
 
     def test_grpc_clients_read_what_each_client_writes_with_each_codec(self):
@@ -120,8 +122,8 @@ class RecordsTest(KafkaTest):
                 member.finish()
 
     def test_clients_read_past_batches_that_compaction_has_emptied(self):
-        self.check_emptied_batches(
-            'emptied', [name for name in clients.ALL if name != 'kafka-go'])
+        self.check_emptied_batches('emptied', rotation.share(
+            [name for name in clients.ALL if name != 'kafka-go'], 3))
 
     def test_kafka_go_reads_past_batches_that_compaction_has_emptied(self):
         # It panics if a response has several empty batches in a row.
@@ -140,7 +142,7 @@ class RecordsTest(KafkaTest):
                     rf'^barnabas_fetch_bytes_total{{topic="{topic}"}} [1-9]',
                     response.read().decode(), re.M)
 
-        for client in clients.MAIN:
+        for client in rotation.share(clients.MAIN, shift=1):
             with self.subTest(client):
                 topic = self.create_topic(f'rack-{client}', 1)
                 stored = self.produce_with_grpc(numbered(topic, range(10)))

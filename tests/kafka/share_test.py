@@ -4,7 +4,7 @@ import collections
 import json
 import pathlib
 
-from harness import dev_cluster
+from harness import dev_cluster, rotation
 from harness.commands import ask, output, run, wait_for
 
 from kafka import clients, installed
@@ -99,12 +99,10 @@ class ShareTest(KafkaTest):
     def test_the_record_of_a_killed_worker_goes_to_a_native_one(self):
         topic = self.create_topic('job-held', 1)
         self.store(topic, ['hold'])
-        for client in clients.MAIN:
-            self.create_queue(f'job-held-{client}', topic)
-        workers = {client: self.work(client, f'job-held-{client}', topic)
-                   for client in clients.MAIN}
-        for client, worker in workers.items():
+        for client in rotation.share(clients.MAIN):
             with self.subTest(client):
+                self.create_queue(f'job-held-{client}', topic)
+                worker = self.work(client, f'job-held-{client}', topic)
                 worker.wait_for('the record', lambda worker=worker:
                                 worker.events('delivery'))
                 worker.process.kill()
@@ -118,28 +116,33 @@ class ShareTest(KafkaTest):
     def test_workers_continue_after_a_killed_leader(self):
         topic = self.create_topic('job-failover')
         self.create_queue(topic, topic)
+        # At least two workers compete for the records.
+        libraries = ['franz-go', *rotation.share(clients.MAIN, shift=1)]
         workers = [self.work(client, topic, topic, records_max=5)
-                   for client in clients.MAIN]
+                   for client in libraries]
         values = []
 
-        def store_more():
-            more = [str(len(values) + i) for i in range(300)]
+        def store_more(count=60):
+            more = [str(len(values) + i) for i in range(count)]
             values.extend(more)
             self.store(topic, more)
 
         def await_work_of_all(partition):
             """Each worker must accept a record that is stored from now on."""
             first = len(values)
-            for worker in workers:
-                worker.wait_for('an acceptance', lambda worker=worker: any(
-                    int(each['value']) >= first and
-                    each['partition'] == partition
-                    for each in accepted([worker])) or store_more())
+
+            def has_accepted(worker):
+                worker.check()
+                return any(int(each['value']) >= first and
+                           each['partition'] == partition
+                           for each in accepted([worker]))
+            wait_for('an acceptance of each worker',
+                     lambda: all(map(has_accepted, workers)) or store_more())
 
         await_work_of_all(0)
         leader = ask(f'topic describe {topic} -p')[
             'partitions'][0]['partition']['leader']
-        store_more()
+        store_more(300)
         run(f'barnabas dev kill {leader}')
         self.addCleanup(run, f'barnabas dev resume {leader}')
         await_work_of_all(0)
@@ -159,7 +162,8 @@ class ShareTest(KafkaTest):
         run('barnabas security acl create --allow User:worker '
             '--operation describe --topic private')
         refused = [(self.work(client, queue, topic), error)
-                   for client in clients.MAIN for queue, topic, error in (
+                   for client in rotation.share(clients.MAIN, shift=2)
+                   for queue, topic, error in (
                        ('private', 'job-rights', 'group.?authorization'),
                        ('job-rights', 'private', 'topic.?authorization'))]
         for worker, error in refused:

@@ -69,7 +69,8 @@ class TlsTest(KafkaTest):
                     client, bootstrap, topic, [topic], len(stored), **options))
 
     def test_clients_with_a_certificate_produce_and_consume(self):
-        self.check_both_ways('known', clients.MAIN, self.bootstrap, self.known)
+        self.check_both_ways('known', rotation.share(clients.MAIN, shift=1),
+                             self.bootstrap, self.known)
 
     def test_clients_need_no_certificate_where_it_is_optional(self):
         self.check_both_ways('anonymous', rotation.share(clients.MAIN),
@@ -77,7 +78,7 @@ class TlsTest(KafkaTest):
 
     def test_clients_without_a_required_certificate_learn_why_they_fail(self):
         topic = self.create_topic('refused')
-        for client in clients.MAIN:
+        for client in rotation.share(clients.MAIN, shift=2):
             with self.subTest(client), clients.Producer(
                     client, self.bootstrap, **self.anonymous) as producer:
                 producer.send(numbered(topic, range(1)))

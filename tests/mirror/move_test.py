@@ -226,6 +226,25 @@ class MoveTest(unittest.TestCase):
         self.await_count('open', 4)
         runner.stop()
 
+    @unittest.skipIf(sources.KIND == sources.BARNABAS,
+                     'Barnabas handles damage in its own logs')
+    def test_3_a_damaged_batch_stops_the_topic_until_it_is_resumed(self):
+        old, new, mirror = self.source.cluster, self.target.cluster, self.mirror
+        self.source.create_topic('damaged')
+        self.source.send('damaged', numbered(10))
+        mirror.call('run', '-e')
+        self.source.send('damaged', [{'value': 'intact'}])
+        segment, = old.data(old.ids[0]).glob('damaged-0/*.log')
+        intact = segment.read_bytes()
+        segment.write_bytes(intact.replace(b'intact', b'broken'))
+        self.assertIn('checksum', mirror.call('run', '-e', fails=True))
+        self.assertEqual(('stopped', 10),
+                         (mirror.state('damaged'), new.end('damaged')))
+        segment.write_bytes(intact)
+        mirror.call('resume', 'damaged')
+        mirror.call('run', '-e')
+        self.assertEqual('intact', self.equal_records('damaged')[-1].value)
+
     def test_3_the_log_start_follows_in_an_idle_partition(self):
         self.source.trim('trimmed', 150)
         self.mirror.call('run', '-e')

@@ -45,6 +45,11 @@ _JARS = pathlib.Path(os.environ['HOME'], '.cache/barnabas/kafka')
 _port_seeds = itertools.count(dev_cluster.ATTEMPTS)
 
 
+def kind_if(uses_kafka):
+    """Kafka needs ten CPU seconds to start, so some tests prefer Barnabas."""
+    return KIND if uses_kafka or 'MIRROR_SOURCE' in os.environ else BARNABAS
+
+
 def password_of(user):
     return f'secret-of-{user}'
 
@@ -371,6 +376,8 @@ class Kafka(Source):
             'controller.listener.names': 'CONTROLLER',
             'controller.quorum.voters': f'{self.first_id}@{self._controller}',
             'initial.broker.registration.timeout.ms': START_S_MAX * 1000,
+            # An idle controller would otherwise write two records a second.
+            'metadata.max.idle.interval.ms': 0,
             'broker.heartbeat.interval.ms': 500,
             'broker.session.timeout.ms': 6000}
         if node == self.first_id:

@@ -9,12 +9,14 @@ import subprocess
 import unittest
 from unittest import mock
 
-from harness import dev_cluster
+from harness import dev_cluster, rotation
 from harness.commands import PATIENCE_S, ask, run, wait_for
 from harness.sql_topics import produce_malformed
 from mirror import sources
 
 DIFFERS = NOT_ACCEPTED = 7
+MANY_RECORDS = 1_000_000 if rotation.ALL_CASES else 100_000
+COMPACTIONS = 3 if rotation.ALL_CASES else 1
 TIME_MS = 1_700_000_000_000
 
 
@@ -96,8 +98,9 @@ class VerifyTest(unittest.TestCase):
                          (found, int(report['equalRecords']),
                           int(report['uncopiedOffsets'])))
 
-    def test_one_changed_record_among_a_million(self):
-        fill = 'bench produce large --create --partitions 2 --records 500000'
+    def test_one_changed_record_among_many(self):
+        fill = ('bench produce large --create --partitions 2 '
+                f'--records {MANY_RECORDS // 2}')
         self.there(fill + ' -z zstd')
         self.copy('large')
         for copied in (b'100 EUR', b'900 EUR'):
@@ -110,7 +113,7 @@ class VerifyTest(unittest.TestCase):
                          self.verify('large')[1])
         run('barnabas mirror recopy large large --yes')
         self.copy('large')
-        self.assert_equal_records('large', 1_000_002)
+        self.assert_equal_records('large', MANY_RECORDS + 2)
 
     def test_compaction_hides_no_lost_tombstone(self):
         self.there('topic create table -p 1 -c cleanup.policy=compact')
@@ -177,7 +180,7 @@ class VerifyTest(unittest.TestCase):
 
             wait_for('records', is_filled)
             for address in (self.source_grpc,
-                            os.environ['BARNABAS_BOOTSTRAP']) * 3:
+                            os.environ['BARNABAS_BOOTSTRAP']) * COMPACTIONS:
                 run(f'barnabas -b {address} topic compact busy')
                 self.assertEqual([], self.verify('busy')[1])
 

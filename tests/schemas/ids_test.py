@@ -7,7 +7,7 @@ import random
 import threading
 import unittest
 
-from harness import dev_cluster
+from harness import dev_cluster, rotation
 from harness.commands import ask, run, wait_for
 from harness.seed import SEED
 from rest import call, record, urls
@@ -15,6 +15,8 @@ from rest import call, record, urls
 RETRIABLE = (503, 50002, 50003)
 CLIENTS = 20
 REGISTRATIONS_MAX = 2000
+PAUSE_S_MAX = 0 if rotation.ALL_CASES else 0.4
+KILLS = 6 if rotation.ALL_CASES else 2
 
 
 class IdsTest(unittest.TestCase):
@@ -26,7 +28,7 @@ class IdsTest(unittest.TestCase):
     def register_until(self, client, stop, known):
         choice = random.Random(f'{SEED} {client}')
         for number in range(REGISTRATIONS_MAX):
-            if stop.is_set():
+            if stop.wait(choice.uniform(0, PAUSE_S_MAX)):
                 return
             # `x` can change its type only after a version without it.
             fields = choice.choice(
@@ -49,7 +51,7 @@ class IdsTest(unittest.TestCase):
             clients = [pool.submit(self.register_until, each, stop, known)
                        for each in range(CLIENTS)]
             try:
-                for _ in range(6):
+                for _ in range(KILLS):
                     leader = ask('quorum status')['leaderId']
                     for verb in ('kill', 'resume'):
                         run(f'barnabas dev {verb} {leader}')

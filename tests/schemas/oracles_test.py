@@ -35,7 +35,7 @@ from google.protobuf import (  # noqa: E402
 
 DRIVER = sys.argv.pop(1)
 CHECKER = avro.compatibility.ReaderWriterCompatibilityChecker
-# One in this many random pairs is compared, unless all cases run.
+# One in this many random cases is compared, unless all cases run.
 TURNS = 4
 CHANGED_MIN = 100 if rotation.ALL_CASES else 10
 PRIMITIVES = 'null boolean int long float double bytes string'.split()
@@ -249,7 +249,8 @@ class OraclesTest(unittest.TestCase):
         # A union would round a double to its branch float.
         leaves = [each for each in PRIMITIVES + LOGICAL if each != 'float']
         compared = 0
-        for number in range(3000):
+        numbers = rotation.share(range(3000), TURNS)
+        for number in numbers:
             item = avro_type(Choices(f'{SEED}_{number}'), 3, leaves)
             schema = {'type': 'array', 'items': item if number > 9 else 'float'}
 
@@ -279,7 +280,7 @@ class OraclesTest(unittest.TestCase):
                     each for each in members if each[0] != '@type')), text)
             self.assertEqual(expected, read(bytes.fromhex(
                 self.ask('avro', text, encode=decoded))), text)
-        self.assertGreater(compared, 2500)
+        self.assertGreater(compared, len(numbers) * 5 / 6)
 
     def test_a_compatible_json_schema_accepts_the_values_of_the_writer(self):
         values = [json_value(self.draw) for _ in range(150)]

@@ -10,6 +10,7 @@ import os
 import time
 import uuid
 
+from harness import rotation
 from kafka.answers import cluster, messages, wire
 from kafka.answers.batches import batch
 from kafka.answers.cluster import Memory
@@ -20,6 +21,8 @@ from kafka.answers.sequences.discovery import SERVED
 # The other elements of a request need some room.
 COUNT = int(os.environ.get('ELEMENTS', 40_000)) - 20
 BYTES_PER_ELEMENT = 2048
+# One in this many fields is tested, unless all cases run.
+TURNS = 4
 TEXTS = ['', 'x' * 32767, 'ä' * 16383, '\udcff' * 32767, 'a\0\n%s']
 
 
@@ -137,7 +140,8 @@ class ExtremesTest(cluster.WireTest):
                                  f'{topic.name}-{number}'), path, field
 
     def test_extreme_values_are_answered(self):
-        for sample, path, field in self.samples(lambda v: {v[0], v[-1]}):
+        for sample, path, field in rotation.share(
+                self.samples(lambda v: {v[0], v[-1]}), TURNS):
             name = sample.api.name
             values = [[value] if field.is_array else value
                       for value in _extremes(field)]
@@ -153,9 +157,9 @@ class ExtremesTest(cluster.WireTest):
     def test_long_arrays_are_answered(self):
         limit_mib = 128 + COUNT * BYTES_PER_ELEMENT / 2**20
         total = Memory()
-        for sample, path, field in self.samples(lambda v: v[-1:]):
-            if not field.is_array:
-                continue
+        arrays = [(sample, path, field) for sample, path, field
+                  in self.samples(lambda v: v[-1:]) if field.is_array]
+        for sample, path, field in rotation.share(arrays, TURNS):
             element = sample.element(field, path, path)
             # There are too few numbers of eight bits.
             fields = sample.structure(

@@ -34,7 +34,7 @@ def is_open(connection):
     ends = [f'0100007F:{port:04X}' for _, port in (
         connection.socket.getpeername(), connection.socket.getsockname())]
     # The table is long, so it is read rarely.
-    PULSE.wait(0.5)
+    PULSE.wait(2)
     with open('/proc/net/tcp', encoding='ascii') as table:
         return f'{ends[0]} {ends[1]} 01 ' in table.read()
 

@@ -177,6 +177,8 @@ class _Writer:
             return self.length(-1)
         if isinstance(value, Numbered):
             element = self.single(field, value.element)
+            if b'######' not in element and b'$$$$' not in element:
+                return self.length(value.count) + element * value.count
             return self.length(value.count) + b''.join(
                 element.replace(b'######', b'%06d' % i).replace(
                     b'$$$$', i.to_bytes(4, 'big')) for i in range(value.count))
