@@ -47,6 +47,8 @@ constexpr char kProduceStream[] = "/barnabas.v1.Producer/ProduceStream";
 constexpr int64_t kFloodBytesMax = 512 * kMiB;
 // Memory that the allocator and gRPC may keep after an attack.
 constexpr int64_t kKeptBytesMax = 96 * kMiB;
+// On a busy machine, the broker and its attackers share a fraction of a core.
+constexpr absl::Duration kWaitMax = absl::Minutes(2);
 
 int ListenerPort(const LocalCluster& cluster) {
   const std::string endpoint = cluster.client_endpoint();
@@ -125,7 +127,7 @@ class Attack : public testing::Test {
     batch->mutable_structured()->add_records()->set_value("mine");
     v1::ProduceResponse stored;
     grpc::ClientContext producing;
-    producing.set_deadline(Deadline(absl::Seconds(10)));
+    producing.set_deadline(Deadline(kWaitMax));
     producing.set_wait_for_ready(true);
     grpc::Status status =
         v1::Producer::NewStub(channel)->Produce(&producing, produce, &stored);
@@ -136,7 +138,7 @@ class Attack : public testing::Test {
     poll.mutable_begin()->set_offset(stored.results(0).base_offset());
     v1::PollResponse polled;
     grpc::ClientContext polling;
-    polling.set_deadline(Deadline(absl::Seconds(10)));
+    polling.set_deadline(Deadline(kWaitMax));
     status = v1::Consumer::NewStub(channel)->Poll(&polling, poll, &polled);
     EXPECT_TRUE(status.ok()) << status.error_message();
     return status.ok() &&
@@ -200,7 +202,7 @@ class Attack : public testing::Test {
   template <typename Predicate>
   static bool Eventually(Predicate done) {
     const env::SystemClock clock;
-    const absl::Duration end = clock.Monotonic() + absl::Seconds(30);
+    const absl::Duration end = clock.Monotonic() + kWaitMax;
     while (clock.Monotonic() < end) {
       if (done()) return true;
       poll(nullptr, 0, 50);
@@ -282,7 +284,7 @@ TEST_F(Attack, IncompleteConnections) {
   }
   ServeDuring({[&] {
     for (const auto& caller : callers) {
-      EXPECT_TRUE(caller->WaitForCut(absl::Seconds(30)));
+      EXPECT_TRUE(caller->WaitForCut(kWaitMax));
     }
   }});
 }
@@ -302,7 +304,7 @@ TEST_F(Attack, NoFreeFileDescriptors) {
       callers.push_back(std::make_unique<Http2Caller>(ListenerPort(*cluster_)));
       callers.back()->Greet();
     }
-    EXPECT_TRUE(callers.back()->WaitForCut(absl::Seconds(30)));
+    EXPECT_TRUE(callers.back()->WaitForCut(kWaitMax));
     EXPECT_TRUE(IsServed(others_));
     EXPECT_NE(ReadText(cluster_->broker_output())
                   .find("has no free file descriptors"),
@@ -332,7 +334,7 @@ TEST_F(Attack, TooLargeMessages) {
   request.add_batches()->set_encoded(std::string(kMessageBytesMax + 1, 'x'));
   v1::ProduceResponse response;
   grpc::ClientContext context;
-  context.set_deadline(Deadline(absl::Seconds(30)));
+  context.set_deadline(Deadline(kWaitMax));
   const grpc::Status status = v1::Producer::NewStub(cluster_->Dial())
                                   ->Produce(&context, request, &response);
   EXPECT_EQ(status.error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED)
@@ -385,7 +387,7 @@ TEST_F(Attack, RandomBytesForEveryMethod) {
       caller.Send(HeadersOf(1, path) + http2::Frame(http2::kData,
                                                     http2::kEndStream, 1,
                                                     http2::Message(body)));
-      EXPECT_TRUE(caller.IsAnswered(absl::Seconds(30))) << path;
+      EXPECT_TRUE(caller.IsAnswered(kWaitMax)) << path;
     }
     EXPECT_TRUE(IsServed(others_)) << path;
   }

@@ -6,8 +6,12 @@
 .bazelrc names it in --run_under, and test_summary.py reads the line. It adopts
 servers that detach from the test, so their time counts too. The kernel does not
 report the time of processes that it kills at the end of a PID namespace.
+
+Linux divides the CPU between sessions, and each detached server has its own.
+Sandboxed tests would all starve in Bazel's session, so each gets a new one.
 """
 
+import contextlib
 import ctypes
 import os
 import signal
@@ -53,12 +57,26 @@ def main(command: list[str]) -> int:
         _execute(command)
     if ctypes.CDLL(None, use_errno=True).prctl(_PR_SET_CHILD_SUBREAPER, 1):
         raise OSError(ctypes.get_errno(), 'cannot adopt the servers of a test')
+    # The leader of the session is outside the PID namespace of the sandbox.
+    shares_session = os.getsid(0) == 0
+    signals = (signal.SIGINT, signal.SIGTERM)
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, signals)
     test = os.fork()
     if test == 0:
+        if shares_session:
+            os.setsid()
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
         _execute(command)
-    # Bazel signals the whole process group, and the test may need time to end.
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, signal.SIG_IGN)
+
+    # Bazel signals its whole process group, and the test may need time to end.
+    def pass_on(number: int, _frame: object) -> None:
+        if shares_session:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(test, number)
+
+    for number in signals:
+        signal.signal(number, pass_on)
+    signal.pthread_sigmask(signal.SIG_SETMASK, mask)
     process, status = os.wait()
     while process != test:
         process, status = os.wait()

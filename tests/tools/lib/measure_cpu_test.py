@@ -45,6 +45,19 @@ class MeasureCpuTest(unittest.TestCase):
             self.assertEqual(code,
                              run(MEASURE, '/bin/sh', '-c', script).returncode)
 
+    def test_sandboxed_test_has_its_own_session_and_gets_signals(self):
+        script = ('import os, sys; print(os.getsid(0) == os.getpid(), '
+                  'flush=True); sys.stdin.read()')
+        sandboxed = (f'import os, runpy; os.getsid = lambda _: 0; '
+                     f'runpy.run_path("{MEASURE}", run_name="__main__")')
+        with subprocess.Popen(
+                [sys.executable, '-c', sandboxed, sys.executable, '-c', script],
+                env=ENVIRONMENT, stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE) as test:
+            self.assertEqual(b'True\n', test.stdout.readline())
+            test.terminate()
+            self.assertEqual(143, test.wait(60))
+
     def test_environment_and_signals_are_unchanged(self):
         command = ('/bin/sh', '-c', 'env; grep SigIgn /proc/self/status')
         self.assertEqual(run(*command).stdout, run(MEASURE, *command).stdout)
