@@ -45,12 +45,17 @@ class ClientsTest(unittest.TestCase):
         released = (SOURCE / 'tests/compatibility/headers.txt').read_text()
         server.shell('cd /usr/include/barnabas && xargs ls', released)
 
-        # The other headers compile, and all objects find their libraries.
+        # The other headers compile, and all objects find their libraries. The
+        # program has its own copy of one file of messages.
+        server.shell('mkdir -p barnabas/v1 && cat > barnabas/v1/record.proto',
+                     (SOURCE / 'proto/barnabas/v1/record.proto').read_text())
+        server.shell('protoc --cpp_out=. barnabas/v1/record.proto')
         server.shell(
             'cat > member.cc',
             (SOURCE / 'client/examples/cpp/at_least_once.cc').read_text())
         server.shell('g++ member.cc -o member -include client/admin/admin.h '
                      '-include client/admin/schema_admin.h '
+                     '-include barnabas/v1/record.pb.cc '
                      '-Wl,--whole-archive -lbarnabas -Wl,--no-whole-archive '
                      '$(pkg-config --cflags --libs barnabas)')
         self.assertCountEqual(['hello', 'C++'], server.shell(

@@ -109,11 +109,26 @@ add_servers() {
     done
 }
 
+# weaken_generated_code ARCHIVE: a program may compile some of our proto files
+# itself. They share an object with the others, so the linker would find their
+# symbols twice. References to these symbols in other objects must stay strong.
+weaken_generated_code() {
+  local object
+  for object in $(ar t "$1" | grep -E '^(messages|stubs)_'); do
+    ar x "$1" "$object"
+    "$DEB_HOST_MULTIARCH-nm" --defined-only --extern-only "$object" |
+      awk '$2 ~ /[TDBR]/ { print $3 }' > definitions
+    "$DEB_HOST_MULTIARCH-objcopy" --weaken-symbols=definitions "$object"
+    "$DEB_HOST_MULTIARCH-ar" rD "$1" "$object"
+  done
+}
+
 add_library() {
   local folder flag flags links=() owners
   folder=usr/lib/$DEB_HOST_MULTIARCH
   read -ra flags < "$input/link_flags"
   put "$folder/libbarnabas.a" < "$input/library.a"
+  weaken_generated_code "$tree/$folder/libbarnabas.a"
   [ -n "${LINE_NUMBERS:-}" ] ||
     "$strip" -D --strip-debug -R .comment "$tree/$folder/libbarnabas.a"
   mkdir -p "$tree/usr/include"
