@@ -22,13 +22,14 @@ STAGES = {
     'quick': (20, 60),
     'optimised, building': (20, 300),
     'optimised': (60, 240),
-    'full, building': (30, 570),
-    'full': (180, 900),
+    'full, building': (30, 300),
+    'full': (180, 1300),
     'packaging': (40, 0),
-    'Kubernetes': (60, 0),
-    'packaged': (480, 120),
-    # Most of this build runs beside the three stages above.
-    'sanitize, building': (0, 60),
+    'packaged': (90, 120),
+    'Kubernetes, starting': (40, 0),
+    'Kubernetes': (240, 0),
+    # Part of this build runs beside the five stages above.
+    'sanitize, building': (0, 300),
     'sanitize': (40, 140),
 }
 # The mean time to compile a unit of tools/bazel/bundles, and any other file.

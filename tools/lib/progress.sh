@@ -35,15 +35,14 @@ with_progress() {
   fi
 }
 
-# prepare_bazel NAME build|test WORD…: sets `stage_command`. If `batch_base` is
-# set, Bazel uses that output base and leaves no server behind.
+# prepare_bazel NAME build|test WORD…: sets `stage_command`.
 prepare_bazel() {
   local colour=no profile=$ROOT/out/profiles/${1//, /-}.json.gz
   prepare_stage "$1"
   if on_terminal; then colour=yes stage_command+=(--redraw); fi
   mkdir -p "${profile%/*}"
   stage_command+=(--bazel -- env -C "$ROOT" bazel
-    "--output_base=${batch_base:-$BARNABAS_OUTPUT_BASE}" ${batch_base:+--batch}
+    "--output_base=$BARNABAS_OUTPUT_BASE"
     "$2" "--color=$colour" --curses=yes --terminal_columns=1000
     --ui_actions_shown=1000 --show_progress_rate_limit=1 "--profile=$profile")
   if [ "$2" = build ]; then

@@ -5,7 +5,8 @@
 source "$ROOT/tools/lib/output_base.sh"
 source "$ROOT/tools/lib/progress.sh"
 
-stage_folder='' background='' last_failed='' remarks=''
+stage_folder='' last_failed='' remarks='' idle_base='' idle_server=''
+declare -A background=()
 cpu_before=$(cpu_seconds)
 summary_options=()
 event_files=()
@@ -18,10 +19,21 @@ begin_stages() {
   trap 'exit 130' INT
 }
 
+# It prints nothing on success, so that the summary stays the last line.
+end_background() {
+  local process text
+  for process in "${background[@]}"; do
+    if kill -- "-$process" 2> /dev/null; then
+      wait "$process" 2> /dev/null || true
+    fi
+  done
+  background=()
+  [ -z "$idle_base" ] ||
+    text=$(BARNABAS_OUTPUT_BASE=$idle_base bazel_ shutdown 2>&1) || say "$text"
+}
+
 end_stages() {
-  if [ -n "$background" ] && kill -- "-$background" 2> /dev/null; then
-    wait "$background" 2> /dev/null || true
-  fi
+  end_background
   end_jobs
   rm -rf "$stage_folder"
 }
@@ -101,21 +113,21 @@ build_and_test() {
   run_tests "$@"
 }
 
-# start_background PROGRAM ARGUMENT…: one such program runs at a time. It has a
-# session of its own, so that end_stages can end all its processes.
+# start_background NAME PROGRAM ARGUMENT…: the program has a session of its own,
+# so that end_stages can end all its processes.
 start_background() {
-  : > "$stage_folder/background.log"
-  setsid "$@" < /dev/null >> "$stage_folder/background.log" 2>&1 9>&- &
-  background=$!
+  : > "$stage_folder/$1.log"
+  setsid "${@:2}" < /dev/null >> "$stage_folder/$1.log" 2>&1 9>&- &
+  background[$1]=$!
 }
 
-# await_background [PREFIX…]: shows the program's further output, and all of its
-# output after a failure. PREFIX runs the command that waits.
+# await_background NAME [PREFIX…]: shows the program's further output, and all of
+# its output after a failure. PREFIX runs the command that waits.
 await_background() {
-  local log=$stage_folder/background.log code=0
-  "$@" tail -n 0 --follow --sleep-interval=0.2 --pid="$background" "$log"
-  wait "$background" || code=$?
-  background=''
+  local log=$stage_folder/$1.log process=${background[$1]} code=0
+  "${@:2}" tail -n 0 --follow --sleep-interval=0.2 --pid="$process" "$log"
+  wait "$process" || code=$?
+  unset "background[$1]"
   [ "$code" -eq 0 ] || cat "$log"
   return "$code"
 }
@@ -127,31 +139,45 @@ set_up_during() {
   # sudo may ask for a password, which needs the terminal.
   if [ "$(id -u)" -ne 0 ]; then set_up "$1"; else set_up "$1" --only-headers; fi
   say "Running tools/setup $1 beside the build"
-  start_background "$ROOT/tools/setup" "$1"
+  start_background setup "$ROOT/tools/setup" "$1"
   "${@:2}"
-  stage "$name" await_background with_progress "$name"
+  stage "$name" await_background setup with_progress "$name"
 }
 
-# build_during FUNCTION NAME WORD…: like build_and_test, but the build uses the
-# cores that FUNCTION leaves idle. An output base runs one command at a time, so
-# the build gets a second one. The lock of the first base covers both.
-build_during() {
-  local base=$BARNABAS_OUTPUT_BASE-$2 whole_plan=("${plan[@]}")
-  (use_output_base "$base")
-  say "Building ${*:3} at low priority"
-  plan=("$2")
-  CI=true batch_base=$base prepare_bazel "$2, building" build "${@:3}"
-  plan=("${whole_plan[@]}")
-  # With autogroups, `nice` only ranks the processes within one session.
-  # shellcheck disable=SC2016  # the inner shell expands it
-  start_background nice -n 19 bash -c \
-    '[ ! -w /proc/self/autogroup ] || echo 19 > /proc/self/autogroup; exec "$@"' \
-    bash "${stage_command[@]}"
-  "$1"
-  # Other work on the machine must not delay the rest of the build.
-  [ ! -w "/proc/$background/autogroup" ] ||
-    echo 0 > "/proc/$background/autogroup" || say "The priority stays low."
-  stage "$2, rest of the build" await_background
+# set_idle_priority NICENESS: applies to the second server and its compilers.
+set_idle_priority() {
+  # With autogroups, the niceness of a process only counts within its session.
+  local group=/proc/$idle_server/autogroup
+  renice "$1" --pgrp "$idle_server" > /dev/null 2>&1 &&
+    { [ ! -w "$group" ] || echo "$1" > "$group"; }
+}
+
+# begin_idle_build NAME WORD…: builds on the cores that later stages leave idle.
+# An output base runs one command at a time, so the build gets a second one. The
+# lock of the first base covers both.
+begin_idle_build() {
+  idle_base=$BARNABAS_OUTPUT_BASE-$1
+  (use_output_base "$idle_base")
+  # shellcheck disable=SC2034  # progress.sh reads the plan
+  local BARNABAS_OUTPUT_BASE=$idle_base plan=("$1")
+  say "Building ${*:2} at low priority"
+  idle_server=$(bazel_answer info server_pid)
+  set_idle_priority 19 || say "The priority cannot be lowered."
+  CI=true prepare_bazel "$1, building" build "${@:2}"
+  start_background "$1" "${stage_command[@]}"
+}
+
+# test_idle_build NAME WORD…: completes that build, and runs its tests.
+test_idle_build() {
+  local BARNABAS_OUTPUT_BASE=$idle_base
+  # Only root may raise a priority. Other users get a new server.
+  if set_idle_priority 0; then
+    stage "$1, rest of the build" await_background "$1"
+  else
+    end_background
+    build "$@"
+  fi
+  # shellcheck disable=SC2034  # progress.sh reads it
   plan=()
-  batch_base=$base run_tests "${@:2}"
+  run_tests "$@"
 }

@@ -14,6 +14,10 @@ import unittest
 BAZEL = r'''#!/usr/bin/python3
 import json, os, signal, sys
 line = ' '.join(sys.argv[2:])
+if line.startswith('info'):
+    sys.exit(print(os.environ['SERVER']))
+if sys.argv[1].endswith('-sanitize'):
+    line = 'second ' + line
 if line.startswith('query'):
     sys.exit()
 with open(os.environ['HOME'] + '/calls', 'a') as calls:
@@ -26,7 +30,8 @@ if os.environ.get('WAIT_AT', '\n') in line:
     sys.exit(8)
 if os.environ.get('MEET_AT', '\n') in line:
     with open(os.environ['HOME'] + '/meeting', 'w') as meeting:
-        print(sys.argv[1], 'with niceness', os.nice(0), file=meeting)
+        print(sys.argv[1], 'with niceness', os.getpriority(
+            os.PRIO_PROCESS, int(os.environ['SERVER'])), file=meeting)
 fails = os.environ.get('FAIL_AT', '\n') in line
 for word in sys.argv:
     if word.startswith('--build_event_json_file='):
@@ -48,8 +53,11 @@ class StagesTest(unittest.TestCase):
         self.versions.write_text('installed')
         (self.root / 'calls').touch()
         self.set_system('bookworm')
+        self.server = self.enterContext(subprocess.Popen(
+            'cat', stdin=subprocess.PIPE, start_new_session=True))
         for name, text in (('bazel', BAZEL), ('tools/setup', '#!/bin/sh\n'),
-                           ('tools/package', '#!/bin/sh\n')):
+                           ('tools/package', '#!/bin/sh\n'),
+                           ('renice', '#!/bin/sh\n/usr/bin/renice "$@"; :')):
             (self.root / name).write_text(text)
             (self.root / name).chmod(0o755)
 
@@ -60,6 +68,7 @@ class StagesTest(unittest.TestCase):
         return self.enterContext(subprocess.Popen(
             ['env', '--default-signal', self.root / tool, *words],
             env={'HOME': self.root, 'PATH': f'{self.root}:/usr/bin:/bin',
+                 'SERVER': str(self.server.pid),
                  'BARNABAS_OS_RELEASE': self.root / 'os-release',
                  'BARNABAS_OUTPUT_BASE': self.root / 'base', **variables},
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
@@ -74,22 +83,29 @@ class StagesTest(unittest.TestCase):
         return (self.root / 'calls').read_text().splitlines()
 
     def test_full_tier_ends_with_the_address_sanitizer(self):
-        self.assertEqual((0, '4 passed, 0 failed'), self.result('--full'))
-        self.assertRegex(self.calls()[-1], 'test .*--config=sanitize')
+        self.assertEqual((0, '5 passed, 0 failed'), self.result('--full'))
+        self.assertRegex(self.calls()[-2], '^second test .*--config=sanitize')
+        self.assertRegex(self.calls()[-1], '^second shutdown')
+
+    def test_server_is_replaced_if_its_priority_cannot_be_raised(self):
+        (self.root / 'renice').write_text('#!/bin/sh\n[ "$1" = 19 ]\n')
+        self.assertEqual((0, '5 passed, 0 failed'), self.result('--full'))
+        self.assertEqual(['shutdown', 'build', 'test', 'shutdown'],
+                         [call.split()[1] for call in self.calls()[-4:]])
 
     def test_sanitizer_builds_at_low_priority_while_kubernetes_starts(self):
         os.mkfifo(self.root / 'meeting')
         start = self.root / 'start'
         start.write_text('#!/bin/sh\ntimeout 60 cat "$HOME/meeting"\n')
         start.chmod(0o755)
-        command = self.start('--full', MEET_AT='--batch build',
+        command = self.start('--full', MEET_AT='second build',
                              BARNABAS_KUBERNETES_START=start)
         self.assertIn('base-sanitize with niceness 19', command.stdout.read())
         self.assertEqual(0, command.wait())
 
     def test_failed_build_in_the_background_is_counted(self):
-        self.assertEqual((1, '4 passed, 1 failed'),
-                         self.result('--full', FAIL_AT='--batch build'))
+        self.assertEqual((1, '5 passed, 1 failed'),
+                         self.result('--full', FAIL_AT='second build'))
 
     def test_first_build_does_not_wait_for_the_linters(self):
         self.versions.unlink()
@@ -102,10 +118,12 @@ class StagesTest(unittest.TestCase):
         self.assertIn('--local_cpu_resources=7 ', self.calls()[0])
 
     def test_long_tier_runs_all_cases_and_all_checks(self):
-        self.assertEqual((0, '3 passed, 0 failed'),
+        self.assertEqual((0, '5 passed, 0 failed'),
                          self.result('--long', 'rotated', 'address'))
         self.assertIn('=rotates --test_env=BARNABAS_ALL_CASES', self.calls()[1])
-        for call in self.calls()[2:]:
+        for call in self.calls()[2:4]:
+            self.assertRegex(call, 'BARNABAS_PACKAGES.*BARNABAS_ALL_CASES')
+        for call in self.calls()[4:]:
             self.assertIn('--config=sanitize_all', call)
 
     def test_mirrors_continue_with_the_next_source_after_a_failure(self):
@@ -120,7 +138,7 @@ class StagesTest(unittest.TestCase):
         self.assertEqual(1, len(self.calls()))
 
     def test_later_stages_do_not_hide_a_failure(self):
-        self.assertEqual((1, '3 passed, 1 failed'),
+        self.assertEqual((1, '4 passed, 1 failed'),
                          self.result('--full', FAIL_AT='filters=-lint'))
 
     def test_failed_packaging_is_counted_beside_a_failed_test(self):
