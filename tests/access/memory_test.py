@@ -8,7 +8,7 @@ import unittest
 
 import grpc
 from access.calls import METHODS, Client, Reply
-from harness import dev_cluster, rotation
+from harness import dev_cluster
 from harness.commands import ask, run
 from harness.memory import memory_mib
 
@@ -61,12 +61,10 @@ class MemoryTest(unittest.TestCase):
         return ' '.join(reply.errors)
 
     def test_every_call_refuses_too_many_elements(self):
-        public = sorted(method for method, (path, _, _) in METHODS.items()
-                        if path.startswith('/barnabas.v1.'))
-        for method in ('Produce', 'ProduceStream', 'Write', 'Process', 'Tail',
-                       *rotation.share(public, 8)):
-            self.assertEqual('MESSAGE_TOO_LARGE', self.send(
-                method, UNKNOWN_FIELD * 1_000_001), method)
+        for method, (path, _, _) in METHODS.items():
+            if path.startswith('/barnabas.v1.'):
+                self.assertEqual('MESSAGE_TOO_LARGE', self.send(
+                    method, UNKNOWN_FIELD * 1_000_001), method)
 
     @without_sanitizer
     def test_a_response_that_cannot_fit_becomes_smaller(self):
