@@ -7,6 +7,7 @@ NPM=$HOME/.cache/barnabas/npm/node_modules/.bin
 PYTHON_TOOLS=$HOME/.cache/barnabas/python
 # With huge pages, the linters have fewer page faults.
 export GLIBC_TUNABLES=glibc.malloc.hugetlb=1
+tools_used=''
 
 # need PROGRAM [OPTION]: fails with instructions if the program is missing,
 # because a lint that is skipped silently is useless. OPTION is the option of
@@ -16,6 +17,7 @@ need() {
     echo "$1 is missing; run tools/setup ${2:---tests} on Debian 12" >&2
     exit 1
   }
+  tools_used+=$(stat -Lc '%n %s %Y ' "$(command -v "$1")")
 }
 
 # has_changed PATTERN…: whether a path in BARNABAS_CHANGED matches a pattern.
@@ -63,16 +65,18 @@ ours() {
     only_changed | sort | tr '\n' '\0')
 }
 
+checked_digest() {
+  (echo "${0##*/} $tools_used" && cd "$TREE" &&
+    find "${checked_paths[@]}" tests/lint tools/setup -xtype f -print0 |
+    sort -z | xargs -0 sha256sum) | sha256sum | cut -d ' ' -f 1
+}
+
 # exit_if_passed PATH…: ends the test if it has called remember_pass with the same
 # content of these files and folders, and with the same configuration. The paths
 # are relative to the workspace.
 exit_if_passed() {
-  local digest
-  digest=$(sha256sum < "$0" && cd "$TREE" &&
-    find "$@" tests/lint tools/setup -xtype f -print0 | sort -z |
-    xargs -0 sha256sum)
-  digest=$(sha256sum <<< "$digest")
-  receipt=${LINT_RECEIPTS:-$HOME/.cache/barnabas/lint}/${digest%% *}
+  checked_paths=("$@")
+  receipt=${LINT_RECEIPTS:-$HOME/.cache/barnabas/lint}/$(checked_digest)
   if [ -e "$receipt" ]; then
     echo "These files have passed before."
     exit 0
@@ -80,6 +84,8 @@ exit_if_passed() {
 }
 
 remember_pass() {
+  # After an edit during the run, it is unknown which content has passed.
+  [ "$(checked_digest)" = "${receipt##*/}" ] || return 0
   mkdir -p "${receipt%/*}"
   touch "$receipt"
 }

@@ -73,3 +73,14 @@ reports clang_format good.cc
 echo 'int good;' > good.cc
 echo '{UseCRLF: true, DeriveLineEnding: false}' > .clang-format
 reports clang_format good.cc
+
+# The content from before an edit during the run has not passed.
+rm .clang-format
+mkdir editing
+printf '#!/bin/sh\necho "int good;" > good.cc\n' > editing/clang-format-14
+chmod +x editing/clang-format-14
+for _ in 1 2; do
+  echo 'int  good ;' > good.cc
+  PATH=$PWD/editing:$PATH passes clang_format
+  [[ $output != *'passed before'* ]] || fail "unchecked content was remembered"
+done

@@ -10,5 +10,5 @@ exit_if_passed "${FILES[@]}"
 
 # Paths of sourced files are computed, so shellcheck cannot follow them.
 # It therefore takes FILES for a misspelling of files.
-shellcheck --shell=bash --exclude=SC1090,SC1091,SC2153 "${FILES[@]}"
+shellcheck --norc --shell=bash --exclude=SC1090,SC1091,SC2153 "${FILES[@]}"
 remember_pass
