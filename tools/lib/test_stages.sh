@@ -161,7 +161,10 @@ begin_idle_build() {
   # shellcheck disable=SC2034  # progress.sh reads the plan
   local BARNABAS_OUTPUT_BASE=$idle_base plan=("$1")
   say "Building ${*:2} at low priority"
-  idle_server=$(bazel_answer info server_pid)
+  idle_server=$(bazel_answer info server_pid) || {
+    stage "$1, starting" false
+    finish "No further test ran."
+  }
   set_idle_priority 19 || say "The priority cannot be lowered."
   CI=true prepare_bazel "$1, building" build "${@:2}"
   start_background "$1" "${stage_command[@]}"
