@@ -40,8 +40,10 @@ LINKER_OPTIONS = select({
 
 # Most of the code in a unit comes from the templates of libraries, so these lists
 # shorten the build with sanitizers. They leave all checks of addresses in place.
+# The checks of pointers for undefined behaviour would add code to every access.
 IGNORELIST_OPTIONS = select({
     "@rules_cc//cc/pch:sanitized": [
+        "-fno-sanitize=alignment,null,object-size,pointer-overflow",
         "-fsanitize-address-outline-instrumentation",
         "-fsanitize-ignorelist=external/rules_cc/cc/pch/undefined_ignorelist.txt",
         "-fsanitize-coverage-ignorelist=external/rules_cc/cc/pch/coverage_ignorelist.txt",
