@@ -5,7 +5,7 @@ nothing. It offers `x_headers` and a list of sources to //tools/bazel/bundles,
 and depends on the result.
 """
 
-load(":objects.bzl", "bundled_library", "merged_library")
+load(":objects.bzl", "bundled_library", "first_objects", "merged_library")
 load(":options.bzl", "LINKER_OPTIONS")
 load(":table.bzl", "BUNDLES", "TEST_PROGRAMS")
 load(":units.bzl", "concatenation", "with_options")
@@ -130,8 +130,18 @@ def declare_bundles():
         visibility = [":%s_members" % name]
         if name in TEST_PROGRAMS:
             attributes = _unit(name, targets, "test", testonly = True)
-            attributes["deps"].append("//tests/support:shared_main")
-            native.cc_binary(linkopts = LINKER_OPTIONS, linkstatic = False, visibility = visibility, **attributes)
+            cases = name + "_cases"
+            native.cc_library(**dict(attributes, name = cases, alwayslink = True, linkstatic = True))
+            native.cc_binary(
+                name = name,
+                testonly = True,
+                srcs = first_objects(name, [cases], ["fast", "small"], testonly = True),
+                linkopts = LINKER_OPTIONS,
+                linkstatic = False,
+                tags = ["manual"],
+                visibility = visibility,
+                deps = [cases, "//tests/support:shared_main"],
+            )
             continue
         testonly = targets[0].startswith("tests/")
         units = {_unit_name(name, i): unit for i, unit in enumerate(BUNDLES[name])}

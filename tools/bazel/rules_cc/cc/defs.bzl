@@ -8,7 +8,7 @@ target form one unit.
 """
 
 load(":bundles.bzl", "is_member", "member_library", "member_test")
-load(":objects.bzl", "fast_objects")
+load(":objects.bzl", "first_objects")
 load(":options.bzl", "LINKER_OPTIONS")
 load(":units.bzl", "PROJECT", "concatenation", "is_below", "with_options")
 
@@ -19,7 +19,11 @@ _COMPUTING = ("tests/bench", "tests/bugs", "tests/sanitize", "tests/sim", "tests
 def _level(attributes, is_test = False):
     package = native.package_name()
     is_test_code = is_test or (is_below(package, ["tests"]) and not is_below(package, _COMPUTING))
-    return "test" if is_test_code and "optimised" not in attributes.get("tags", []) else "fast"
+    if is_test_code and "optimised" not in attributes.get("tags", []):
+        return "test"
+
+    # With -O2, the simulators take longer to compile than their tests take to run.
+    return "small" if package == "tests/sim" else "fast"
 
 def _as_unit(attributes, is_test = False):
     name = attributes["name"]
@@ -32,19 +36,9 @@ def _as_unit(attributes, is_test = False):
 def _as_program(attributes, is_test = False):
     attributes = _as_unit(attributes, is_test)
     attributes["linkopts"] = LINKER_OPTIONS + attributes.get("linkopts", [])
-    if _level(attributes, is_test) == "fast":
-        objects = attributes["name"] + "_fast_objects"
-        fast_objects(
-            name = objects,
-            testonly = is_test or attributes.get("testonly"),
-            deps = attributes.get("deps", []),
-            tags = ["manual"],
-            visibility = ["//visibility:private"],
-        )
-        attributes["srcs"] = attributes.get("srcs", []) + select({
-            "@rules_cc//cc/pch:optimised_without_pic": [objects],
-            "//conditions:default": [],
-        })
+    if _level(attributes, is_test) != "test":
+        testonly = is_test or attributes.get("testonly")
+        attributes["srcs"] = attributes.get("srcs", []) + first_objects(attributes["name"], attributes.get("deps", []), ["fast"], testonly)
     return attributes
 
 def _is_ours():

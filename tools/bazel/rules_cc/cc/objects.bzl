@@ -58,20 +58,41 @@ bundled_library = rule(
     },
 )
 
-def _fast_objects_impl(ctx):
+def _unit_objects_impl(ctx):
+    files = [file for each in _linker_inputs(ctx.attr.deps) for library in each.libraries for file in library.objects or []]
     return [DefaultInfo(files = depset([
         file
-        for each in _linker_inputs(ctx.attr.deps)
-        for library in each.libraries
-        for file in library.objects or []
-        if file.basename.endswith("_fast_unit.o")
+        for level in ctx.attr.levels
+        for file in files
+        if file.basename.endswith("_%s_unit.o" % level)
     ]))]
 
-fast_objects = rule(
-    implementation = _fast_objects_impl,
-    doc = """The objects of the fast units in `deps`, for the `srcs` of a program.
-
-The linker keeps the first copy of each template function. These objects must
-come first, so that the data path calls no copy that was compiled with -Oz.""",
-    attrs = {"deps": attr.label_list(providers = [CcInfo])},
+_unit_objects = rule(
+    implementation = _unit_objects_impl,
+    attrs = {
+        "deps": attr.label_list(providers = [CcInfo]),
+        "levels": attr.string_list(),
+    },
 )
+
+def first_objects(name, deps, levels, testonly):
+    """Makes an optimised program link the units of some levels before its libraries.
+
+    The linker keeps the first copy of each template function. Without this order,
+    the data path could call a copy that was compiled with -Oz or -O0.
+
+    Args:
+      name: the program.
+      deps: its dependencies.
+      levels: levels of options.bzl, in the order for the linker.
+      testonly: as for the program.
+
+    Returns:
+      Further `srcs` for the program.
+    """
+    objects = name + "_first_objects"
+    _unit_objects(name = objects, testonly = testonly, deps = deps, levels = levels, tags = ["manual"], visibility = ["//visibility:private"])
+    return select({
+        "@rules_cc//cc/pch:optimised_without_pic": [objects],
+        "//conditions:default": [],
+    })
