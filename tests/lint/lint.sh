@@ -88,4 +88,5 @@ remember_pass() {
   [ "$(checked_digest)" = "${receipt##*/}" ] || return 0
   mkdir -p "${receipt%/*}"
   touch "$receipt"
+  find "${receipt%/*}" -ignore_readdir_race -type f -empty -mtime +30 -delete
 }
