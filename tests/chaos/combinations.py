@@ -9,7 +9,6 @@ import time
 from collections.abc import Callable
 
 import replicated_cluster
-from harness import rotation
 from harness.machines import say
 from harness.namespaces import Trouble
 from harness.seed import SEED
@@ -35,8 +34,6 @@ def main(description: str, known: Combinations,
          run: Callable[[str, str, int, str, list[str]], str]) -> None:
     """`run(fault, role, seed, folder, programs)` returns a row of the table."""
     chosen = _arguments(description, known)
-    # A requested combination runs with all clients and at its full size.
-    rotation.ALL_CASES |= bool(chosen.only)
     folder = replicated_cluster.prepare()
     if folder is None:
         return

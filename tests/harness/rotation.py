@@ -1,8 +1,8 @@
 """Chooses the share of a test's cases that runs with the present seed.
 
 With BARNABAS_ALL_CASES=1, all cases run. The target needs the tag `rotates`, so
-that `tools/test --long` runs it with that variable. The case of a fixed bug
-must not rotate.
+that `tools/test --long` runs it with that variable, unless another part of
+`--long` names the target. The case of a fixed bug must not rotate.
 """
 
 import os

@@ -26,7 +26,7 @@ FAILED = 'SASL_AUTHENTICATION_FAILED'
 
 
 def with_clients(check: Callable[[str], None], shift: int) -> None:
-    """Each client logs in with every seed, in one of the three callers."""
+    """Runs `check` with one client. The three shifts cover all clients."""
     with concurrent.futures.ThreadPoolExecutor() as pool:
         list(pool.map(check, rotation.share(clients.MAIN, shift=shift)))
 

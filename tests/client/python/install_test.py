@@ -53,7 +53,7 @@ def run(command, environment='pypi', code=0):
 
 
 def create_environment(name):
-    """It borrows the pip of the system, because pip takes long to install."""
+    """Creates a venv with the system's pip, which is slow to install."""
     pip = pathlib.Path(importlib.util.find_spec('pip').origin).parent
     run(f'/usr/bin/python3 -m venv --without-pip ../{name}; '
         f'ln -s {pip} ../{name}/lib/*/site-packages/')

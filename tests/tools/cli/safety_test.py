@@ -133,7 +133,7 @@ class DryRunTest(programs.ProgramTest):
                            check=False)
                 self.assertNotIn(done.returncode, (2, 70), done)
                 self.assertEqual(files_before, files())
-                # This names the command, but starts eight programs.
+                # This check shows which command changed the state, but is slow.
                 if ALL_CASES:
                     self.assertEqual(before, state())
         self.assertEqual(before, state())
