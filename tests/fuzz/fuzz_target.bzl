@@ -24,6 +24,7 @@ def fuzz_target(name, runs, deps):
             ":fuzzer": ["-fsanitize=fuzzer"],
             "//conditions:default": [],
         }),
+        tags = ["fuzz"],
         deps = deps + [":fuzz_input"] + select({
             ":fuzzer": [],
             "//conditions:default": [":replay"],
@@ -45,5 +46,5 @@ def fuzz_target(name, runs, deps):
             "//conditions:default": ["replay"],
         }),
         data = [":%s_fuzz" % name, "//tests/harness:seed.txt"] + inputs,
-        tags = ["cpu:3", "sanitize"],
+        tags = ["cpu:3", "fuzz", "sanitize"],
     )

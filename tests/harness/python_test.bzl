@@ -34,6 +34,23 @@ def python_test(name, src = None, programs = True, args = None, data = [], size 
         **kwargs
     )
 
+def feature_test(name, main_path, tags = [], **kwargs):
+    """Runs a Python file in --full, and some of its cases in tools/test.
+
+    Args:
+      name: the target with all cases. The other one ends with "_main_path_test".
+      main_path: the cases for tools/test, as CLASS.METHOD.
+      tags: further tags of the target with all cases.
+      **kwargs: as for python_test.
+    """
+    python_test(name = name, tags = ["full"] + tags, **kwargs)
+    python_test(
+        name = name[:-len("test")] + "main_path_test",
+        src = name + ".py",
+        args = PROGRAM_PATHS + main_path,
+        **kwargs
+    )
+
 def page_test(name, page, brokers = 1, **kwargs):
     """Runs the commands of a page on a new cluster, and compares their output.
 

@@ -139,12 +139,12 @@ class StagesTest(unittest.TestCase):
 
     def test_later_stages_do_not_hide_a_failure(self):
         self.assertEqual((1, '4 passed, 1 failed'),
-                         self.result('--full', FAIL_AT='filters=-lint'))
+                         self.result('--full', FAIL_AT='=-fuzz,-lint'))
 
     def test_failed_packaging_is_counted_beside_a_failed_test(self):
         (self.root / 'tools/package').write_text('#!/bin/sh\nexit 1\n')
         self.assertEqual((1, '2 passed, 2 failed'),
-                         self.result('--full', FAIL_AT='filters=-lint'))
+                         self.result('--full', FAIL_AT='=-fuzz,-lint'))
         self.assertNotIn('BARNABAS_PACKAGES', str(self.calls()))
 
     def test_filter_without_targets_applies_to_all(self):
