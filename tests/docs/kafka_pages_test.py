@@ -20,7 +20,8 @@ sys.path.append(str(installed.PYTHON_SITE))
 import confluent_kafka  # noqa: E402
 
 PAGE = Path('docs/kafka-clients.md').read_text('utf-8')
-MOVING = Path('docs/mirrormaker.md').read_text('utf-8')
+DIFFERENCES = Path('docs/reference/kafka-differences.md').read_text('utf-8')
+MOVING = Path('docs/reference/mirrormaker.md').read_text('utf-8')
 LIST_TOPICS = Path('tests/docs/ListTopics.java').absolute()
 
 
@@ -54,7 +55,8 @@ class KafkaPagesTest(unittest.TestCase):
     def test_the_page_lists_the_served_versions(self):
         listed = {int(key): (int(first), int(last or first))
                   for key, first, last in
-                  re.findall(r'[A-Z]\w+ \((\d+)\) (\d+)(?:–(\d+))?', PAGE)}
+                  re.findall(r'[A-Z]\w+ \((\d+)\) (\d+)(?:–(\d+))?',
+                             DIFFERENCES)}
         with dev_cluster.running('--data versions'):
             self.assertEqual(served_versions(dev_cluster.kafka_bootstrap()),
                              listed)

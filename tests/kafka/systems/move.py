@@ -96,7 +96,7 @@ def move(recipe, shop, settings, source, target):
 
 
 def check(cache):
-    recipe = Recipe('mirrormaker.md')
+    recipe = Recipe('reference/mirrormaker.md')
     run('barnabas dev start --brokers 3')
     recipe.run('barnabas config')
     run([software.KAFKA, 'start'])
