@@ -59,7 +59,7 @@ def cli(barnabas: CommandLine) -> str:
     return blocks(
         '# Commands',
         '`barnabas help COMMAND` prints these texts. '
-        '[Command line](../command-line.md) describes what they share.',
+        '[Command line](../console.md) describes what they share.',
         *_help_texts(barnabas, ()),
         *(blocks(f'## help {name}', f'```\n{barnabas.run("help", name)}```')
           for name in _HELP_PAGES))

@@ -32,7 +32,7 @@ _RETURNED = {'Transaction', 'ArrowSource', 'Job'}
 _PROTOCOLS = {'__enter__': '`with`', '__aenter__': '`async with`',
               '__iter__': '`for`', '__aiter__': '`async for`',
               '__await__': '`await`',
-              '__arrow_c_stream__': '[Arrow](../python-arrow.md)'}
+              '__arrow_c_stream__': '[Arrow](../sql.md)'}
 _COLUMNS = 80
 
 

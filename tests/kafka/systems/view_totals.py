@@ -27,7 +27,7 @@ def check(_):
         'WITH (', "WITH ('scan.bounded.mode' = 'latest-offset',").replace(
         "'5' SECOND", "'2' DAY")
     select = re.findall(r'(?s)```sql\n(.*?)```',
-                        (ROOT / 'docs/views.md').read_text())[-1]
+                        (ROOT / 'docs/reference/views.md').read_text())[-1]
     pathlib.Path('job.sql').write_text(
         table + SINK + select.replace('shop_orders', 'sales'))
     job = Recipe('views.md').start_server('sql-client.sh -f job.sql', 'job.log')
