@@ -44,7 +44,7 @@ class _ConsumerCore(Iterating[Member]):
                  tls: Tls | None = None,
                  credentials: Credential | None = None,
                  allow_plaintext: bool = False) -> None:
-        """Joins in the first loop. docs/python-reading.md has the options."""
+        """Joins in the first loop. docs/python.md is the guide."""
         check_positive(records_max=records_max, session_timeout=session_timeout,
                        handling_timeout=handling_timeout,
                        reconnect_timeout=reconnect_timeout)

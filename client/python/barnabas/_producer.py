@@ -93,7 +93,7 @@ class ProducerCore:
                  credentials: Credential | None = None,
                  allow_plaintext: bool = False,
                  client_name: str = 'python') -> None:
-        """Connects on first use. docs/python-producing.md has the options."""
+        """Connects on first use. docs/python.md is the guide."""
         check_positive(
             linger=linger or None, batch_bytes=batch_bytes,
             buffer_bytes=buffer_bytes, send_timeout=send_timeout,

@@ -32,7 +32,7 @@ class _ReaderCore(Iterating[Poller]):
                  client_name: str = 'python') -> None:
         """Finds `begin` and `end` in `with`, or else on first use.
 
-        docs/python-reading.md explains the options.
+        docs/python.md is the guide.
         """
         check_positive(reconnect_timeout=reconnect_timeout)
         if not isinstance(topic, str):

@@ -15,7 +15,7 @@ from harness import commands
 from live_cluster import PATIENCE_S, TEMPORARY, code_blocks
 
 GUIDE = 'client/python/README.md'
-PAGES = [GUIDE, 'docs/python-producing.md', 'docs/python-reading.md',
+PAGES = [GUIDE, 'docs/python.md', 'docs/reference/python-options.md',
          'docs/transactions.md']
 CHECKOUT = TEMPORARY / 'checkout'
 CLIENTS = pathlib.Path(os.environ['CLIENTS'])

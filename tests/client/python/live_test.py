@@ -414,7 +414,7 @@ class LiveTest(unittest.TestCase):
         broker = self.admin.describe_group('postage').coordinator
         [program] = [
             words for words in
-            programs_of('docs/python-reading.md', BROKERS[broker])
+            programs_of('docs/python.md', BROKERS[broker])
             if "group='postage'" in words[-1]]
         expected = []
         with (live_cluster.Program(program) as consumer,

@@ -22,7 +22,7 @@ class ClientsTest(unittest.TestCase):
     def test_python_in_a_fresh_environment(self):
         server = self.server
         server.shell('cat > postage.py',
-                     code_blocks('docs/python-reading.md', 'A service')[0])
+                     code_blocks('docs/python.md', 'A service')[0])
         server.shell('''
             python3 -m venv --without-pip fresh
             python3 -m pip --python fresh/bin/python install --no-compile \\

@@ -26,7 +26,7 @@ from packaged import (
 CLUSTER = 'ImageTestClusterIdAAAA'
 OCI = f'oci-archive:{IMAGE}:{VERSION}'
 DOCKER = f'docker-archive:{IMAGE}:barnabas:{VERSION}'
-MANUAL = 'docs/containers.md'
+MANUAL = 'docs/reference/containers.md'
 COMPOSE = 'tools/deploy/compose/compose.yaml'
 
 
@@ -253,7 +253,7 @@ class DefaultCommandTest(unittest.TestCase):
         file.touch()
         file.chmod(0o644)
         self.connect({31001: 9292, 31002: 9092})
-        file.write_text(code_blocks(MANUAL, 'Testcontainers (untested)')[0])
+        file.write_text(code_blocks(MANUAL, 'Testcontainers')[0])
         self.assert_serves(*self.ready())
 
     def test_is_unhealthy_and_can_be_stopped_while_it_waits(self):
@@ -272,7 +272,7 @@ class DefaultCommandTest(unittest.TestCase):
         self.assertEqual({9292, 9092, 8081, 19292, 19092}, self.open_ports())
         self.connect(dict(entry.removeprefix('127.0.0.1:').split(':')
                           for entry in service['ports']))
-        app = yaml.safe_load(code_blocks(MANUAL, 'Compose (untested)')[1])
+        app = yaml.safe_load(code_blocks(MANUAL, 'Compose')[1])
         bootstrap, kafka_bootstrap, url = app['app']['environment'].values()
         listing = self.client('kcat', '-L', '-b', kafka_bootstrap)
         self.assertIn(f'at {kafka_bootstrap}', listing)

@@ -1,4 +1,5 @@
-# One broker for development, without authentication. See docs/containers.md.
+# One broker for development, without authentication.
+# See docs/reference/containers.md.
 #
 #                    gRPC             Kafka's protocol   schema registry
 #   from the host    127.0.0.1:9292   127.0.0.1:9092     http://127.0.0.1:8081
