@@ -19,6 +19,7 @@ from pod_history import NODES
 from storage.object import s3_server
 
 MANUAL = pathlib.Path(__file__).resolve().parents[3] / 'docs'
+_OVERLAYS_PAGE = 'reference/kubernetes-overlays.md'
 # A node looks for it only on its own loopback.
 _MISSING_IMAGE = 'localhost:1/barnabas:missing'
 _ROLES = ('controller', 'broker')
@@ -386,7 +387,7 @@ class Installation:
 
     def _lose_disk(self, heading, claim):
         before = self._namespace.get('pvc', claim)['spec']['volumeName']
-        self._follow(heading, 'kubernetes-lost-disk.md')
+        self._follow(heading, 'reference/kubernetes-lost-disk.md')
         assert self._namespace.get('pvc', claim)['spec']['volumeName'] != before
 
     def broker_disk(self):
@@ -396,7 +397,7 @@ class Installation:
         self._lose_disk('A controller', 'data-barnabas-controller-1')
 
     def _console(self):
-        self._follow('The console')
+        self._follow('The console', _OVERLAYS_PAGE)
         token = self._namespace.kubectl(
             'create', 'token', 'shop', '--audience',
             f'barnabas.{self._namespace.name}').stdout.strip()
@@ -430,7 +431,7 @@ class Installation:
             kubectl('apply', '-k', overlay)
 
         self._follow('Install with TLS', until='kubectl apply')
-        self._follow('Access rules', until='kubectl apply')
+        self._follow('Access rules', _OVERLAYS_PAGE, until='kubectl apply')
         self._edit('overlays/access/kustomization.yaml', r'\Z', 'components:\n')
         [node] = self._namespace.get('nodes')['items']
         with s3_server.Server(node['status']['addresses'][0]['address']) as s3:
@@ -466,7 +467,7 @@ class Installation:
         self._follow('Install with TLS', until='kubectl apply')
         kubectl = self._namespace.kubectl
         try:
-            self._follow('Access rules')
+            self._follow('Access rules', _OVERLAYS_PAGE)
         except (AssertionError, KeyboardInterrupt):
             for pod in ('barnabas-broker-0', 'shop'):
                 print(kubectl('logs', pod, check=False).stdout)

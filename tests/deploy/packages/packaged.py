@@ -14,6 +14,7 @@ VERSION = re.search(r'kVersion\[\] = "(.*)"',
                     (SOURCE / 'proto/types/version.h').read_text())[1]
 IMAGE = PACKAGES / f'barnabas-{VERSION}-image.tar'
 SERVER_MANUAL = 'docs/install.md'
+TARBALL_MANUAL = 'docs/reference/packages.md'
 UPGRADE_MANUAL = 'docs/upgrade.md'
 CPP_MANUAL = 'docs/cpp-client.md'
 ROLES = ('controller', 'broker')

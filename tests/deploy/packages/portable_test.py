@@ -6,7 +6,7 @@ import unittest
 
 import server_test
 from container import Container, Server, tmpfs
-from packaged import PACKAGES, eventually, run, temporary_folder
+from packaged import PACKAGES, TARBALL_MANUAL, eventually, run, temporary_folder
 
 # tools/lib/distributions.sh fetches both, because tests have no network.
 DEBIAN_13 = pathlib.Path.home() / '.cache/barnabas/clients/debian_13'
@@ -32,11 +32,11 @@ class Debian13Test(server_test.ThreeServersTest):
 
     def test_tarball_runs_under_systemd_and_traces_a_crash(self):
         server = self.new_server()
-        server.follow('From the tarball')
+        server.follow('From the tarball', TARBALL_MANUAL)
         # The PATH of this container lacks /usr/local/bin.
         server.shell('ln -s /usr/local/bin/barnabas /usr/bin')
         server.follow('One server')
-        server.follow('Upgrade a tarball')
+        server.follow('Upgrade a tarball', TARBALL_MANUAL)
         server.shell('systemctl restart barnabas-broker')
         server.shell('systemctl kill --signal=SEGV barnabas-broker')
         # Any thread may get the signal, so only the handler is in every trace.
