@@ -1,5 +1,5 @@
 # Gives the brokers of any overlay the object store that the Secret
-# barnabas-store describes. tiered.md in the manual shows its content.
+# barnabas-store describes. See docs/reference/object-store.md#kubernetes.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -192,7 +192,7 @@ spec:
               2. CLOCK_DIFFERS: correct the time of the node. It deletes nothing by age until then, so its disk may fill.
               3. DISK_STALLED or DISK_FAILED: check the disk and the kernel's log, and restart the broker when the disk works.
               4. BROKER_ISOLATED: repair the connections between the brokers, or add the Kafka listener that a broker lacks.
-              5. METADATA_OUTDATED: the controllers have older metadata than the brokers, for example after a restore. Follow disk-copies.md in the manual.
+              5. METADATA_OUTDATED: the controllers have older metadata than the brokers, for example after a restore. Follow docs/failures.md#most-controllers-have-lost-their-disks in the manual.
         - alert: BarnabasRecordsLost
           expr: |-
             (max by (barnabas_cluster) (barnabas_health_findings{job="barnabas", kind="RECORDS_LOST"})) > 0
@@ -312,7 +312,7 @@ spec:
             description: "Missing controllers: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Nothing, while a majority runs."
             runbook: |-
               1. Find the controller with `barnabas quorum status`, and start it.
-              2. If it has lost its disk, format and start it, then run `barnabas quorum replace ID`.
+              2. If it has lost its disk, format and start it, then run `barnabas quorum replace ID`. See docs/failures.md#replace-a-dead-disk in the manual.
         - alert: BarnabasControllerBehind
           expr: |-
             (clamp_min(max by (barnabas_cluster) (barnabas_raft_commit_index{job="barnabas"} offset 1m
@@ -583,10 +583,10 @@ spec:
           labels:
             severity: ticket
           annotations:
-            summary: "Uploads, evictions, points or sweeps do not succeed."
+            summary: "Uploads, evictions, restore points or sweeps do not succeed."
             description: "Reports of delayed uploads: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: A restore would lose more records, and disks or the store may fill."
             runbook: |-
-              1. `barnabas cluster health` names the work and its obstacle. `barnabas remote status` shows the newest point.
+              1. `barnabas cluster health` names the work and its obstacle. `barnabas remote status` shows the newest restore point.
               2. Each partition needs a leader and an in-sync follower. Also check remote.upload.max.bytes.per.second.
         - alert: BarnabasStoreDamaged
           expr: |-

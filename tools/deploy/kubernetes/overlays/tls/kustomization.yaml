@@ -1,6 +1,6 @@
 # Three controllers and three brokers with TLS and client certificates. Create
 # the ConfigMap barnabas-cluster and the Secret barnabas-tls first, as
-# kubernetes.md in the manual shows.
+# docs/kubernetes.md shows.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
