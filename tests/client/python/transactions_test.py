@@ -180,7 +180,7 @@ class TransactionsTest(unittest.TestCase):
         jobs = [f'{number:03}' for number in range(100)]
         run('barnabas produce jobs', feed='\n'.join(jobs))
         handled = []
-        for recipe in live_cluster.programs_of('docs/delivery.md',
+        for recipe in live_cluster.programs_of('docs/concepts.md',
                                                self.address):
             crashed = run([*recipe[:2], CRASH + recipe[2]], check=False)
             self.assertEqual(-signal.SIGKILL, crashed.returncode)
