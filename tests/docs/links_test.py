@@ -10,6 +10,8 @@ PAGES = [*ROOT.glob('*.md'), *(
     page for folder in ROOT.iterdir()
     if folder.is_dir() and folder.name not in ('out', '.git')
     for page in folder.rglob('*.md') if 'node_modules' not in page.parts)]
+PRODUCT = ('broker', 'client/python/barnabas', 'controller', 'metadata',
+           'proto/barnabas', 'storage', 'tools')
 
 
 def prose(page):
@@ -29,6 +31,21 @@ def links(page):
         yield (page.parent / path).resolve() if path else page, anchor
 
 
+def mentions():
+    """Yields each docs/PAGE.md#HEADING in alerts, messages and comments."""
+    for folder in PRODUCT:
+        for source in (ROOT / folder).rglob('*'):
+            if source.is_file() and source.suffix not in ('.md', '.pyc'):
+                text = source.read_text(errors='ignore')
+                for path, anchor in re.findall(
+                        r'(docs/[\w/-]+\.md)#?([\w-]*)', text):
+                    yield source, ROOT / path, anchor
+
+
+def exists(target, anchor):
+    return target.exists() and (not anchor or anchor in anchors(target))
+
+
 class LinksTest(unittest.TestCase):
 
     def test_all_links_lead_somewhere(self):
@@ -36,7 +53,14 @@ class LinksTest(unittest.TestCase):
         self.assertEqual([], [
             f'{page}: {target}#{anchor}'
             for page in PAGES for target, anchor in links(page)
-            if not target.exists() or anchor and anchor not in anchors(target)])
+            if not exists(target, anchor)])
+
+    def test_pages_that_the_product_names_exist(self):
+        named = set(mentions())
+        self.assertIn('alerts.yaml', {source.name for source, _, _ in named})
+        self.assertEqual([], [
+            f'{source}: {target}#{anchor}' for source, target, anchor in named
+            if not exists(target, anchor)])
 
     def test_the_indexes_list_every_page_of_the_manual(self):
         listed = {target for index in ('docs/README.md', 'ARCHITECTURE.md')

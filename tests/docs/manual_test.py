@@ -1,48 +1,49 @@
-"""Follows the pages of the manual one after another, on one cluster.
+"""Follows the pages of the manual, each on a new cluster.
 
     manual_test.py BARNABAS BROKER CONTROLLER [PAGE…]
 
-Without a page, it follows the pages in the order of docs/README.md.
+Without a page, it follows all pages that have commands.
 """
 
 import compileall
+import contextlib
 import os
 import re
 import sys
+import tempfile
 import time
 import unittest
 import zipfile
+from collections.abc import Iterator
 from pathlib import Path
+from unittest import mock
 
 from harness import pages, rotation
-from harness.commands import output, prepare, run
+from harness.commands import prepare, run
 
 ROOT = Path.cwd()
 CLIENTS = Path.home() / '.cache/barnabas/clients'
 README = 'README.md'
 TUTORIAL = 'docs/tutorial.md'
 
-# The guides that cannot run on a local cluster: what each needs, and the folder
+# The pages that cannot run on a local cluster: what each needs, and the folder
 # of the tests that provide it.
 EXCLUDED = {
     'client/examples/README.md':
         'four other toolchains (tests/client/examples)',
-    'docs/containers.md': 'the image (tests/deploy/packages)',
     'docs/cpp-client.md': 'the installed library (tests/deploy/packages)',
     'docs/install.md': 'servers (tests/deploy/packages)',
     'docs/kafka-recipes.md': 'Connect and Flink (tests/kafka/systems)',
-    'docs/kubernetes-lost-disk.md': 'Kubernetes (tests/deploy/kubernetes)',
     'docs/kubernetes.md': 'Kubernetes (tests/deploy/kubernetes)',
-    'docs/mirrormaker.md': 'a Kafka cluster (tests/kafka/systems)',
+    'docs/reference/kubernetes-lost-disk.md':
+        'Kubernetes (tests/deploy/kubernetes)',
+    'docs/reference/kubernetes-overlays.md':
+        'Kubernetes (tests/deploy/kubernetes)',
 }
 # These guides start several clusters of their own. The main paths of their
 # features are in tests/remote, tests/e2e and tests/deploy/suites.
-ROTATING = ('docs/backup.md', 'docs/disk-copies.md', 'docs/testing.md')
-# Reading the shared state starts ten programs. The test reads it after a page
-# with such a command, and after the last page.
-CHANGES_STATE = re.compile(
-    r'\$ .*barnabas (dev (?!run|status)|broker|context|quota|security'
-    r'|config \w+ (cluster|broker))')
+ROTATING = ('docs/backup.md', 'docs/reference/disk-copies.md',
+            'docs/testing.md')
 
 
 def text_of(page: str) -> str:
@@ -65,9 +66,17 @@ def can_run(page: str) -> bool:
         for example in pages.examples(text_of(page)))
 
 
+def reference() -> list[str]:
+    """Returns the pages of the reference that are not generated."""
+    found = sorted(f'docs/reference/{page.name}'
+                   for page in ROOT.glob('docs/reference/*.md'))
+    return [page for page in found if not text_of(page).startswith('<!--')]
+
+
 def chosen_pages() -> list[str]:
     left_out = set(ROTATING) - set(rotation.share(ROTATING))
-    return [page for page in guides() if can_run(page) and page not in left_out]
+    return [page for page in guides() + reference()
+            if can_run(page) and page not in left_out]
 
 
 def install_package(home: Path) -> None:
@@ -97,50 +106,40 @@ def install_libraries(home: Path) -> None:
     os.environ['PYTEST_PLUGINS'] = 'pytest_barnabas'
 
 
-def shared_state() -> dict[str, str]:
-    """Returns what each page must leave as it found it."""
-    run('barnabas cluster health --exit-when-healthy --timeout 60s')
-    return {command: output('barnabas', *command.split()) for command in (
-        'cluster id', 'broker list --columns ID,STATE', 'quota list',
-        'config list cluster', 'security whoami -o name',
-        *(f'config list broker/{broker}' for broker in (100, 101, 102)),
-        'security status -o template={mode}')}
+@contextlib.contextmanager
+def new_home() -> Iterator[None]:
+    """Hides the clusters, contexts and files of other pages."""
+    with (tempfile.TemporaryDirectory(dir=Path.home()) as home,
+          mock.patch.dict(os.environ, HOME=home), contextlib.chdir(home)):
+        try:
+            yield
+        finally:
+            run('barnabas dev stop', check=False)
 
 
 class ManualTest(unittest.TestCase):
 
     maxDiff = None
 
-    def test_pages_work_one_after_another(self) -> None:
-        self.addCleanup(run, 'barnabas dev stop', check=False)
-        state = None
-        chosen = sys.argv[4:] or chosen_pages()
-        for page in chosen:
-            # These two pages start their clusters themselves. The cluster of
-            # the tutorial stays for all later pages.
-            if state is None and page not in (README, TUTORIAL):
-                run('barnabas dev start --brokers 3')
-                state = shared_state()
+    def test_each_page_works_on_a_new_cluster(self) -> None:
+        for page in sys.argv[4:] or chosen_pages():
             begin = time.monotonic()
-            with self.subTest(page):
+            with self.subTest(page), new_home():
                 self.assertTrue(can_run(page), 'excluded, or has no command')
+                # These two pages start their clusters themselves.
+                if page not in (README, TUTORIAL):
+                    run('barnabas dev start --brokers 3')
                 pages.follow(text_of(page))
             print(f'{page}: {time.monotonic() - begin:.1f} s', flush=True)
-            if page == TUTORIAL:
-                state = shared_state()
-            elif page != README and (rotation.ALL_CASES or page == chosen[-1] or
-                                     CHANGES_STATE.search(text_of(page))):
-                self.assertEqual(state, shared_state(), f'after {page}')
 
 
 class IndexTest(unittest.TestCase):
 
     def test_each_guide_is_either_run_or_excluded(self) -> None:
         written = {f'docs/{page.name}' for page in ROOT.glob('docs/*.md')}
-        no_guides = {'docs/README.md', 'docs/glossary.md'}
         followed = set(filter(can_run, guides()))
-        self.assertEqual(set(EXCLUDED),
-                         {*written, *guides()} - no_guides - followed)
+        self.assertEqual(set(EXCLUDED) - set(reference()),
+                         {*written, *guides()} - {'docs/README.md'} - followed)
 
 
 if __name__ == '__main__':
