@@ -18,19 +18,19 @@ STAGES = {
     'setup': (60, 0),
     'programs': (40, 800),
     'lint': (20, 30),
-    'quick, building': (20, 270),
+    'quick, building': (20, 260),
     'quick': (20, 60),
-    'optimised, building': (20, 300),
-    'optimised': (60, 240),
-    'full, building': (30, 300),
+    'optimised, building': (20, 280),
+    'optimised': (40, 190),
+    'full, building': (30, 230),
     'full': (180, 1300),
-    'packaging': (40, 0),
+    'packaging': (60, 0),
     'packaged': (90, 120),
     'Kubernetes, starting': (40, 0),
     'Kubernetes': (240, 0),
     # Part of this build runs beside the five stages above.
-    'sanitize, building': (0, 300),
-    'sanitize': (40, 140),
+    'sanitize, building': (0, 170),
+    'sanitize': (30, 80),
 }
 # The mean time to compile a unit of tools/bazel/bundles, and any other file.
 UNIT_SECONDS = 35
