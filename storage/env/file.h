@@ -90,8 +90,8 @@ class File {
   // Shortens the file to `size`, or extends it with zeros.
   virtual absl::Status Truncate(int64_t size) = 0;
 
-  // Reserves disk blocks for [0, size) without changing the file size. Does
-  // nothing on file systems that do not support it.
+  // Reserves disk blocks for [0, size) without changing the file size. It fails
+  // on file systems that cannot reserve blocks.
   virtual absl::Status Allocate(int64_t size) = 0;
 
   virtual absl::StatusOr<int64_t> Size() const = 0;

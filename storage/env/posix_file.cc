@@ -316,9 +316,7 @@ class PosixFile final : public File {
     const PendingWrites::Guard pending(pending_.get());
     const int result = Uninterrupted(
         [&] { return fallocate(fd.get(), FALLOC_FL_KEEP_SIZE, 0, size); });
-    if (result == 0 || errno == EOPNOTSUPP || errno == ENOSYS) {
-      return absl::OkStatus();
-    }
+    if (result == 0) return absl::OkStatus();
     return PosixError(errno, "allocate", path_);
   }
 

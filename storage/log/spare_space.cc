@@ -31,7 +31,9 @@ absl::Status SpareSpace::Fill(env::OpenMode mode) {
   ASSIGN_OR_RETURN(const int64_t size, file->Size());
   // A copy may have the size without the blocks.
   if (size >= kBytes && started_) return absl::OkStatus();
-  RETURN_IF_ERROR(file->Allocate(kBytes));
+  // On a file system without reservations, the contents hold the blocks.
+  absl::Status reserved = file->Allocate(kBytes);
+  if (CodeOf(reserved) == ErrorCode::kDiskFull) return reserved;
   if (size >= kBytes) return absl::OkStatus();
   // Programs that copy files leave out blocks of zeros.
   const std::string contents(kBytes - size, 's');

@@ -163,6 +163,12 @@ TEST_F(PosixFileTest, AllocateKeepsTheSize) {
   EXPECT_THAT(file->Size(), support::IsOkAndHolds(3));
 }
 
+TEST_F(PosixFileTest, AllocateFailsOnAFileSystemWithoutReservations) {
+  ASSERT_OK_AND_ASSIGN(const auto file,
+                       files_.Open("/proc/self/comm", OpenMode::kReadWrite));
+  EXPECT_FALSE(file->Allocate(1).ok());
+}
+
 TEST_F(PosixFileTest, DirectoriesAreMadeListedAndRemoved) {
   ASSERT_OK(files_.CreateDirectory(At("d")));
   ASSERT_OK(files_.CreateDirectory(At("d")));

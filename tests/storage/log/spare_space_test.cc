@@ -53,5 +53,12 @@ TEST_F(SpareSpaceTest, AStartOnAFullDiskKeepsTheFile) {
   EXPECT_EQ(FileSize(), SpareSpace::kBytes);
 }
 
+TEST_F(SpareSpaceTest, TheFileIsWrittenOnAFileSystemWithoutReservations) {
+  files_.plan()->Fail(
+      {.action = support::FileAction::kAllocate, .error = EOPNOTSUPP});
+  SpareSpace(&files_, "d").Keep(SpareSpace::kFreeBytesMin);
+  EXPECT_EQ(FileSize(), SpareSpace::kBytes);
+}
+
 }  // namespace
 }  // namespace barnabas::log
