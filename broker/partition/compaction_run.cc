@@ -37,6 +37,24 @@ void AddTo(const log::CompactionReport& pass, log::CompactionReport* sum) {
   sum->clean_end = pass.clean_end;
 }
 
+// A request may have waited for a long time since it was accepted.
+absl::Status CheckMayCompact(const log::CompactionConfig& config,
+                             const CompactionRun::Options& options) {
+  if (!config.enabled) {
+    return MakeError(ErrorCode::kInvalidRequest,
+                     "the topic is no longer compacted",
+                     "check its setting cleanup.policy");
+  }
+  if (options.keep_tombstones && config.lag_min_ms > 0) {
+    return MakeError(
+        ErrorCode::kInvalidRequest,
+        "the clock of the broker is in doubt, so it cannot tell which records "
+        "are older than min.compaction.lag.ms",
+        "compact again when barnabas cluster health reports no clock");
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 void CompactionRun::Start(std::shared_ptr<Partition> partition,
@@ -108,8 +126,9 @@ void CompactionRun::AwaitDurable(Offset end, int tries) {
 
 void CompactionRun::BeginPass() {
   const absl::Status begun = partition_->RunOnReplica(
-      [this](const PartitionSettings&, Offset high_watermark,
+      [this](const PartitionSettings& settings, Offset high_watermark,
              log::PartitionLog* log) {
+        RETURN_IF_ERROR(CheckMayCompact(settings.log.compaction, options_));
         log::CompactionRequest request;
         request.limit = std::min(log->StableEnd(high_watermark).end,
                                  partition_->tier().compaction_limit());

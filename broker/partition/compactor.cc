@@ -87,8 +87,10 @@ void Compactor::ScanPartitions() {
   });
   passed_over_count_->Set(static_cast<double>(passed_over_.size()));
   std::vector<std::shared_ptr<Partition>> all = deps_.partitions();
-  std::erase_if(all, [this](const std::shared_ptr<Partition>& partition) {
-    return !partition->settings().log.compaction.enabled ||
+  const bool knows_ages = !deps_.settings().keep_tombstones;
+  std::erase_if(all, [&](const std::shared_ptr<Partition>& partition) {
+    const log::CompactionConfig config = partition->settings().log.compaction;
+    return !config.enabled || (config.lag_min_ms > 0 && !knows_ages) ||
            passed_over_.contains(partition->key());
   });
   best_ = Candidate();

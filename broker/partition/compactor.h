@@ -36,7 +36,7 @@ struct CompactorSettings {
   int64_t memory_bytes_max = 0;
   int64_t bytes_per_second = 0;
   // Set after a change of the clock, because the age of tombstones is then
-  // uncertain.
+  // uncertain. Logs with min.compaction.lag.ms are then not compacted.
   bool keep_tombstones = false;
 };
 

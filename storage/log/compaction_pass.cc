@@ -277,6 +277,14 @@ absl::Status CompactionPass::FinishGroup() {
   return absl::OkStatus();
 }
 
+bool CompactionPass::IsForbiddenBy(const CompactionConfig& now) const {
+  const CompactionConfig& began = work_.config.compaction;
+  return work_.replacements.empty() &&
+         ((began.enabled && !now.enabled) ||
+          now.lag_min_ms > began.lag_min_ms ||
+          now.delete_retention_ms > began.delete_retention_ms);
+}
+
 bool CompactionPass::IsPartOf(const SegmentList& all) const {
   if (state_ == State::kSettle || over()) return true;
   // All of them while keys are being learned.

@@ -83,6 +83,8 @@ class CompactionPass : public CompactionJob {
   // ones. It is on disk.
   Offset tombstone_floor() const { return tombstone_floor_; }
 
+  // Whether the settings `now` keep records that this pass may remove.
+  bool IsForbiddenBy(const CompactionConfig& now) const;
   // Whether the segments of the written group still belong to the log.
   bool IsPartOf(const SegmentList& all) const;
   // Replaces the segments of the group in `all` and returns the new list.

@@ -585,6 +585,13 @@ absl::StatusOr<bool> SegmentedLog::AdvanceCompaction(CompactionJob* job,
                              !pass->IsPartOf(segments)))) {
     failed = CompactionOvertaken(options_.directory);
   }
+  if (failed.ok() && pass->IsForbiddenBy(config_.compaction)) {
+    failed =
+        MakeError(ErrorCode::kOverloaded,
+                  absl::StrCat("the settings of the log ", options_.directory,
+                               " changed during the compaction"),
+                  "compact it again if the topic is still compacted");
+  }
   if (!failed.ok()) {
     pass->Abandon();
     return failed;

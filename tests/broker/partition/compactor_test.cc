@@ -49,7 +49,8 @@ class CompactorTest : public testing::Test {
         .registry = &registry_,
         .settings =
             [this] {
-              return CompactorSettings{1000, 1 << 20, bytes_per_second_};
+              return CompactorSettings{1000, 1 << 20, bytes_per_second_,
+                                       clock_in_doubt_};
             }});
   }
 
@@ -88,6 +89,10 @@ class CompactorTest : public testing::Test {
     }
     scheduler_.RunReady();
   }
+  void Configure(size_t partition) {
+    partitions_[partition]->Configure(settings_);
+    scheduler_.RunReady();
+  }
   int64_t SizeOf(size_t partition) {
     return partitions_[partition]->Serve(std::nullopt)->size_bytes;
   }
@@ -108,6 +113,7 @@ class CompactorTest : public testing::Test {
   ReplicationMetrics metrics_;
   PartitionSettings settings_;
   int64_t bytes_per_second_ = 1 << 30;
+  bool clock_in_doubt_ = false;
   std::vector<std::shared_ptr<Partition>> partitions_;
   std::unique_ptr<Compactor> compactor_;
 };
@@ -199,6 +205,36 @@ TEST_F(CompactorTest, AClosedPartitionEndsItsRun) {
   EXPECT_TRUE(closed);
   ASSERT_TRUE(result.has_value());
   EXPECT_THAT(result->status, HasErrorCode(ErrorCode::kUnknownTopic));
+}
+
+TEST_F(CompactorTest, AChangedPolicyEndsRunningAndWaitingCompactions) {
+  bytes_per_second_ = 100;
+  for (const size_t i : {0, 1}) {
+    Fill(i, 100);
+    compactor_->CompactNow(partitions_[i], [](const CompactionResult&) {});
+  }
+  const int64_t before = SizeOf(0);
+  scheduler_.RunFor(absl::Milliseconds(500));
+  settings_.log.compaction.enabled = false;
+  for (const size_t i : {0, 1}) Configure(i);
+  scheduler_.RunFor(absl::Minutes(10));
+  for (const size_t i : {0, 1}) EXPECT_EQ(SizeOf(i), before);
+}
+
+TEST_F(CompactorTest, AClockInDoubtDoesNotEndTheMinimumLag) {
+  settings_.log.compaction.lag_min_ms = 1;
+  Configure(0);
+  for (const size_t i : {0, 1}) Fill(i, 50);
+  const int64_t before = SizeOf(0);
+  clock_in_doubt_ = true;
+  compactor_->Start();
+  scheduler_.RunFor(absl::Seconds(10));
+  EXPECT_FALSE(CompactNow(0).value().status.ok());
+  EXPECT_EQ(SizeOf(0), before);
+  EXPECT_LT(SizeOf(1), before);
+  clock_in_doubt_ = false;
+  scheduler_.RunFor(absl::Seconds(10));
+  EXPECT_LT(SizeOf(0), before);
 }
 
 }  // namespace
