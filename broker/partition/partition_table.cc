@@ -41,8 +41,8 @@ absl::Status LogMissing(const Partition& partition,
                    " of ", partition.topic(), " is missing: ", directory.path(),
                    "/", partition.key().ToString(),
                    " existed when the broker ran before"),
-      absl::StrCat("restore this folder, or give up its records: barnabas "
-                   "partition elect ",
+      absl::StrCat("move this folder back, restore the whole data directory, "
+                   "or give up its records: barnabas partition elect ",
                    partition.topic(), ":", partition.key().partition.value(),
                    " --unclean"));
 }
@@ -71,6 +71,19 @@ RemoteRange RemoteRangeOf(const image::ClusterImage& image,
       remote.restored_end() > trimmed.value())
     range.restored_end = Offset(remote.restored_end());
   return range;
+}
+
+// Whether the log of a replica that was moved away may have committed records
+// that the present replicas lack. These may have failed since the move, because
+// a slow broker skips images.
+bool MayHaveLastCopy(const Partition& partition,
+                     const image::PartitionState& state) {
+  const auto log = partition.Log();
+  // A log that is not open may end in any epoch.
+  const LeaderEpoch last =
+      log.ok() ? (*log)->facts().last_epoch : LeaderEpoch(0);
+  return last != kNoLeaderEpoch &&
+         (last < state.loss.epoch || !state.HasLeader());
 }
 
 absl::Status TopicDeleted(const Partition& partition) {
@@ -142,7 +155,8 @@ PartitionTable::PartitionTable(Deps deps)
            .on_pass =
                [this] {
                  saver_.SaveUnlessSaving();
-                 set_aside_limit_.Apply(image(), deps_.self);
+                 // During a round, an entry may be newer than the image.
+                 if (!applying_) set_aside_limit_.Apply(image(), deps_.self);
                }}),
       opener_(
           {.directory = deps_.directory,
@@ -404,10 +418,7 @@ void PartitionTable::Remove(const absl::Status& reason,
                             const std::shared_ptr<Round>& round,
                             const image::PartitionState* moved) {
   const TopicPartition key = partition->key();
-  const auto log = partition->Log();
-  const bool keep = moved != nullptr && log.ok() &&
-                    (*log)->facts().last_epoch != kNoLeaderEpoch &&
-                    (*log)->facts().last_epoch < moved->loss.epoch;
+  const bool keep = moved != nullptr && MayHaveLastCopy(*partition, *moved);
   {
     absl::MutexLock lock(&mutex_);
     partitions_.erase(key);
@@ -421,8 +432,8 @@ void PartitionTable::Remove(const absl::Status& reason,
     const absl::Status deleted =
         keep ? deps_.directory
                    ->Retire(key,
-                            "the replica was moved away after an "
-                            "election that may have lost records")
+                            "the replica was moved away, and the other "
+                            "replicas may have lost records")
                    .status()
         : gradually ? moved_logs_.Delete(key)
                     : deps_.directory->Delete(key);

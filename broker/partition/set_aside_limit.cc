@@ -11,18 +11,33 @@
 namespace barnabas::broker {
 namespace {
 
+// Returns the partitions whose entries may have the last copy of some records.
+std::set<TopicPartition> NeededEntries(const image::ClusterImage& image,
+                                       BrokerId self) {
+  std::set<TopicPartition> needed;
+  image.ForEachTopic([&](const image::TopicState& topic) {
+    int32_t index = 0;
+    for (const image::PartitionState& state : topic.partitions) {
+      const bool copies = std::ranges::count(state.replicas, self) >
+                          std::ranges::count(state.isr, self);
+      const bool lost =
+          state.loss.report == internal::v1::RecordLoss::REPORT_OPEN;
+      if (copies || lost || !state.HasLeader())
+        needed.insert({topic.id, PartitionIndex(index)});
+      ++index;
+    }
+  });
+  return needed;
+}
+
 absl::StatusOr<bool> Limit(log::LogDirectory* directory,
                            const image::ClusterImage& image, BrokerId self,
                            int64_t bytes_max) {
   ASSIGN_OR_RETURN(const env::FileSystem::Space space, directory->Space());
   std::set<TopicPartition> needed;
   // A small disk needs its space for the logs that replace these.
-  if (space.free_bytes >= space.total_bytes / 5) {
-    for (const TopicPartition& key : image.PartitionsOn(self)) {
-      const std::vector<BrokerId>& isr = image.FindPartition(key)->isr;
-      if (std::count(isr.begin(), isr.end(), self) == 0) needed.insert(key);
-    }
-  }
+  if (space.free_bytes >= space.total_bytes / 5)
+    needed = NeededEntries(image, self);
   return directory->LimitSetAside(std::min(bytes_max, space.total_bytes / 10),
                                   needed);
 }
@@ -37,6 +52,8 @@ void SetAsideLimit::Apply(const image::ClusterImage& image, BrokerId self) {
   if (bytes_max_.exchange(bytes_max) != bytes_max) due_ = true;
   if (!due_.exchange(false)) return;
   const bool taken = workers_->Run([this, image, self, bytes_max] {
+    // The image is too old to judge an entry that was added meanwhile.
+    if (due_) return;
     const absl::StatusOr<bool> postponed =
         Limit(directory_, image, self, bytes_max);
     LOG_IF(WARNING, !postponed.ok())

@@ -1,7 +1,9 @@
 // SetAsideLimit: deletes old entries of set-aside when there may be too many.
 //
 // A replaced log may have the only intact copy of some records. It stays until
-// this broker is in sync again, unless less than a fifth of the disk is free.
+// this broker is in sync again, the partition has a leader, and an operator has
+// confirmed its loss, if it has one. It goes earlier only if less than a fifth
+// of the disk is free.
 //
 // It reads the folder only after the folder has grown, the limit has changed or
 // entries had to stay. Thread-safe.

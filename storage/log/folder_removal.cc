@@ -16,6 +16,14 @@ namespace {
 // recursion.
 constexpr int kDepthMax = 8;
 
+// An operator may have moved a log to another disk, and left a symbolic link.
+absl::Status RemoveEmptyFolder(env::FileSystem* files,
+                               const std::string& path) {
+  absl::Status removed = files->RemoveDirectory(path);
+  if (CodeOf(removed) != ErrorCode::kDirectoryUnusable) return removed;
+  return files->RemoveFile(path);
+}
+
 absl::Status RemoveLevels(env::FileSystem* files, const std::string& path,
                           int depth) {
   if (depth == 0) {
@@ -26,13 +34,15 @@ absl::Status RemoveLevels(env::FileSystem* files, const std::string& path,
   ASSIGN_OR_RETURN(const std::vector<std::string> names, files->List(path));
   for (const std::string& name : names) {
     const std::string inner = JoinPath(path, name);
-    if (files->IsDirectory(inner)) {
-      RETURN_IF_ERROR(RemoveLevels(files, inner, depth - 1));
-    } else {
-      RETURN_IF_ERROR(RemoveIfPresent(files, inner));
-    }
+    // This removes a symbolic link without its target, and fails with
+    // STORAGE_ERROR for a real directory.
+    absl::Status removed = RemoveIfPresent(files, inner);
+    if (CodeOf(removed) == ErrorCode::kStorageError &&
+        files->IsDirectory(inner))
+      removed = RemoveLevels(files, inner, depth - 1);
+    RETURN_IF_ERROR(removed);
   }
-  return files->RemoveDirectory(path);
+  return RemoveEmptyFolder(files, path);
 }
 
 }  // namespace

@@ -19,6 +19,8 @@
 
 namespace barnabas::log {
 
+// Removes a folder with its contents. It follows no symbolic link in the
+// folder.
 absl::Status RemoveTree(env::FileSystem* files, const std::string& path);
 
 // Thread-safe. After an error, the rest of that folder stays on the disk.

@@ -72,6 +72,22 @@ absl::StatusOr<std::optional<BrokerEpoch>> ReadCleanStop(
   return BrokerEpoch(epoch);
 }
 
+// Removes the logs in the folder `deleted`, and then the folder if it is empty.
+absl::Status FinishDeletions(env::FileSystem* files,
+                             const std::string& deleted) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, files->List(deleted));
+  bool has_others = false;
+  for (const std::string& name : names) {
+    const std::string path = JoinPath(deleted, name);
+    if (PartitionOfEntry(name).has_value() && files->IsDirectory(path)) {
+      RETURN_IF_ERROR(RemoveTree(files, path));
+    } else {
+      has_others = true;
+    }
+  }
+  return has_others ? absl::OkStatus() : files->RemoveDirectory(deleted);
+}
+
 // The two lines of Kafka, then our own.
 std::string PartitionMetadataOf(const TopicPartition& partition,
                                 const std::string& topic_name) {
@@ -209,7 +225,7 @@ absl::Status DiskLogDirectory::Start() {
   RETURN_IF_ERROR(files->SyncDirectory(options_.path));
   const std::string deleted = PathOf(kDeletedName);
   if (files->IsDirectory(deleted)) {
-    RETURN_IF_ERROR(RemoveTree(files, deleted));
+    RETURN_IF_ERROR(FinishDeletions(files, deleted));
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> names,
                    files->List(options_.path));
@@ -387,7 +403,7 @@ absl::Status DiskLogDirectory::CheckMetadata(const TopicPartition& partition,
           " does not name partition ", partition.partition.value(),
           " of topic ", partition.topic.ToString(), "; nothing was changed"),
       "if the folder has the records of this partition, delete this file, "
-      "otherwise restore the right folder; then restart the node");
+      "otherwise restore the whole data directory; then restart the node");
 }
 
 absl::StatusOr<std::string> DiskLogDirectory::UnusedPath(

@@ -152,7 +152,11 @@ absl::Status CopyBatches(const PartitionLog& log, Offset from,
 }
 
 std::optional<TopicPartition> PartitionOfEntry(std::string_view name) {
-  return TopicPartition::Parse(name.substr(0, name.find('.')));
+  const size_t dot = name.find('.');
+  if (dot != std::string_view::npos &&
+      name.find_first_not_of("0123456789", dot + 1) != std::string_view::npos)
+    return std::nullopt;
+  return TopicPartition::Parse(name.substr(0, dot));
 }
 
 absl::StatusOr<bool> LimitSetAside(env::FileSystem* files,
@@ -164,11 +168,13 @@ absl::StatusOr<bool> LimitSetAside(env::FileSystem* files,
   int64_t bytes = 0;
   for (const std::string& name : names) {
     const std::string path = JoinPath(folder, name);
-    if (!files->Exists(JoinPath(path, kCauseFileName))) continue;
-    ASSIGN_OR_RETURN(entries.emplace_back(), ExamineEntry(files, path));
+    // An operator has renamed or copied an entry that has another name.
     const std::optional<TopicPartition> partition = PartitionOfEntry(name);
-    entries.back().needed =
-        partition.has_value() && needed.contains(*partition);
+    if (!partition.has_value() ||
+        !files->Exists(JoinPath(path, kCauseFileName)))
+      continue;
+    ASSIGN_OR_RETURN(entries.emplace_back(), ExamineEntry(files, path));
+    entries.back().needed = needed.contains(*partition);
     if (entries.back().needed) entries.back().bytes = 0;
     bytes += entries.back().bytes;
   }

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/partition/set_aside_limit.h"
 #include "broker/partition/settings_source.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
@@ -295,6 +296,57 @@ TEST_F(PartitionTableTest, OnlyAFullyReplacedLogMayBeDeletedAfterAReturn) {
   ASSERT_OK(directory_->LimitSetAside(0, {}));
   EXPECT_FALSE(files_.Exists("d/set-aside/" + Key(0).ToString()));
   EXPECT_TRUE(files_.Exists("d/set-aside/" + Key(1).ToString()));
+}
+
+// Partition 0 does not open, and then moves to broker 101.
+class MovedOfflineLogTest : public PartitionTableTest {
+ protected:
+  using Loss = internal::v1::RecordLoss;
+
+  void SetUp() override {
+    ASSERT_OK(directory_->OpenLog(Key(0), "t", {}));
+    for (const int position : {20, 532})
+      files_.FlipBits("d/" + Key(0).ToString() + "/durable-point", position, 1);
+    builder_.Broker(101).Set(image::ConfigScope::kCluster, "",
+                             "set.aside.max.bytes", "0");
+    Apply();
+  }
+  void Move(BrokerId leader, const image::RecordLoss& loss = {}) {
+    builder_.Add([&](internal::v1::ClusterRecord& record) {
+      auto& change = *record.mutable_partition_change();
+      change.set_topic_id(topic_.ToString());
+      change.set_leader(leader.value());
+      change.set_has_replicas(true);
+      change.add_replicas(101);
+      change.set_has_isr(true);
+      change.add_isr(101);
+      loss.WriteTo(change.mutable_loss());
+    });
+    Apply();
+  }
+  bool SurvivesTheLimit() {
+    SetAsideLimit limit(directory_.get(), &workers_);
+    limit.Apply(builder_.image(), BrokerId(100));
+    scheduler_.RunReady();
+    return files_.Exists("d/set-aside/" + Key(0).ToString());
+  }
+};
+
+TEST_F(MovedOfflineLogTest, StaysUntilALossIsConfirmed) {
+  image::RecordLoss loss{LeaderEpoch(1), Loss::CAUSE_UNCLEAN_ELECTION, 1,
+                         Loss::REPORT_OPEN};
+  Move(BrokerId(101), loss);
+  EXPECT_TRUE(SurvivesTheLimit());
+  loss.report = Loss::REPORT_CONFIRMED;
+  Move(BrokerId(101), loss);
+  EXPECT_FALSE(SurvivesTheLimit());
+}
+
+TEST_F(MovedOfflineLogTest, StaysUntilThePartitionHasALeader) {
+  Move(kNoBroker);
+  EXPECT_TRUE(SurvivesTheLimit());
+  Move(BrokerId(101));
+  EXPECT_FALSE(SurvivesTheLimit());
 }
 
 TEST_F(PartitionTableTest, AStopIsCompleteIfAllLogsWereClosed) {

@@ -81,5 +81,21 @@ TEST_F(GradualRemovalTest, AFileThatHasVanishedDoesNotKeepTheOthers) {
   EXPECT_EQ(removal_.bytes(), 0);
 }
 
+TEST_F(GradualRemovalTest, ALinkedFolderKeepsItsFiles) {
+  ASSERT_OK(files_.CreateDirectory(root_ + "/copies"));
+  const std::string copy = Make(root_ + "/copies/a", 1);
+  std::filesystem::create_symlink(root_ + "/copies", folder_ + "/link");
+  EXPECT_OK(RemoveTree(&files_, folder_));
+  EXPECT_TRUE(files_.Exists(copy));
+}
+
+TEST_F(GradualRemovalTest, ALogBehindALinkIsRemovedWithTheLink) {
+  const std::string segment = Make(folder_ + "/a", 1);
+  std::filesystem::create_symlink(folder_, root_ + "/link");
+  EXPECT_OK(RemoveTree(&files_, root_ + "/link"));
+  EXPECT_FALSE(files_.Exists(segment));
+  EXPECT_FALSE(files_.Exists(root_ + "/link"));
+}
+
 }  // namespace
 }  // namespace barnabas::log

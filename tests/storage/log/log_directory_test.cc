@@ -381,5 +381,25 @@ TEST_F(LogDirectoryTest, OnlyEntriesWithACauseAreDeletedFromSetAside) {
   EXPECT_TRUE(files_.Exists(paths[0])) << "C6";
 }
 
+TEST_F(LogDirectoryTest, ARenamedEntryStaysInSetAside) {
+  ASSERT_OK_AND_ASSIGN(const auto directory, Open());
+  ASSERT_OK(directory->OpenLog(Partition(1, 0), "t", {}));
+  ASSERT_OK_AND_ASSIGN(const std::string path,
+                       directory->Retire(Partition(1, 0), "why"));
+  ASSERT_OK(files_.Rename(path, path + ".keep"));
+  ASSERT_OK(directory->LimitSetAside(0, {}));
+  EXPECT_TRUE(files_.Exists(path + ".keep"));
+}
+
+TEST_F(LogDirectoryTest, AStartRemovesOnlyLogsFromTheFolderOfDeletedOnes) {
+  const std::string log = "d/deleted/" + Partition(1, 0).ToString() + ".1";
+  ASSERT_OK(files_.CreateDirectory("d/deleted"));
+  ASSERT_OK(files_.CreateDirectory(log));
+  ASSERT_OK(files_.CreateDirectory("d/deleted/notes"));
+  ASSERT_OK(Open());
+  EXPECT_FALSE(files_.Exists(log));
+  EXPECT_TRUE(files_.Exists("d/deleted/notes"));
+}
+
 }  // namespace
 }  // namespace barnabas::log
