@@ -190,7 +190,7 @@ void LeaderRepair::Finish() {
         if (log->facts().last_epoch <= epoch) return log->CheckFiles();
         return MakeError(ErrorCode::kCorruptLog,
                          "its last leader epoch is above that of the metadata",
-                         "restore the log from a backup");
+                         "restore the whole data directory from a copy");
       });
   if (!intact.ok()) return Fail(intact);
   attempt_ = Attempt();

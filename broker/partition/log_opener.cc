@@ -43,14 +43,13 @@ absl::Status WithRepair(const absl::Status& why, const Partition& partition,
                         const log::LogDirectory& directory) {
   if (!HintOf(why).starts_with("barnabas storage verify")) return why;
   return WithHint(
-      why, absl::StrCat(
-               "barnabas storage verify ", directory.path(),
-               " shows the damage; if no other replica has the records, "
-               "restore the folder ",
-               partition.key().ToString(),
-               ", or give up the damaged records: barnabas partition elect ",
-               partition.topic(), ":", partition.key().partition.value(),
-               " --unclean"));
+      why, absl::StrCat("barnabas storage verify ", directory.path(),
+                        " shows the damage in ", partition.key().ToString(),
+                        "; if no other replica has the records, restore the "
+                        "whole data directory, or give up the damaged records: "
+                        "barnabas partition elect ",
+                        partition.topic(), ":",
+                        partition.key().partition.value(), " --unclean"));
 }
 
 }  // namespace

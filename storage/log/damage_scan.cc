@@ -79,7 +79,7 @@ absl::Status DamageScan::Run() {
       return MakeError(
           ErrorCode::kLimitExceeded,
           absl::StrCat("the log has more than ", kSpansMax, " damaged parts"),
-          "restore it from a backup");
+          "restore the whole data directory from a copy");
     }
     ASSIGN_OR_RETURN(const Place end, EndOfDamage(part, range->end));
     spans_.push_back({.segment = part.segment,

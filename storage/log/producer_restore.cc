@@ -158,7 +158,7 @@ class ProducerReplay {
             absl::StrCat(span.segment->file()->path(), " at position ",
                          span.position,
                          ": the damage hides which transactions end here"),
-            "restore the log from a backup");
+            "restore the whole data directory from a copy");
       }
       LOG(WARNING) << "The transaction at offset "
                    << entry.transaction_first_offset << " of "

@@ -153,7 +153,7 @@ ReplacementBatches::PlaceMarkers(const std::vector<DamagedSpan>& spans) const {
           absl::StrCat("the transaction before offset ",
                        commit.offsets.begin.value(),
                        " has no marker, and no damaged batch can have had it"),
-          "restore the log from a backup");
+          "restore the whole data directory from a copy");
     }
     markers[*offset] = commit.marker;
   }

@@ -111,9 +111,9 @@ spec:
             runbook: |-
               1. `barnabas cluster health` names the broker, the file and the offsets. Start every node that is down, with its data directory. As soon as another replica is in sync, it leads, and the damaged log is copied again.
               2. `barnabas partition verify TOPIC:PARTITION` shows which replicas are intact. While one is, restore no backup and delete no folder: a backup lacks the newer records.
-              3. If no replica has the records, copy the folder of the partition. `barnabas consume TOPIC --skip-damaged` reads the other records. To give up only the damaged records, run `barnabas partition elect TOPIC:PARTITION --unclean`.
+              3. If no replica has the records, stop the broker, copy its whole data directory, and start it again. `barnabas consume TOPIC --skip-damaged` reads the other records. To give up only the damaged records, run `barnabas partition elect TOPIC:PARTITION --unclean`.
               4. If only the oldest segments are missing and no other replica exists, stop the broker, run `barnabas partition accept-loss FOLDER`, and start the broker. The other records remain.
-              5. If the log cannot be opened and no other replica exists, stop the broker, restore the folder from a backup, and start the broker. The records after the backup are lost. Without a backup, `barnabas partition elect TOPIC:PARTITION --unclean` gives up the records of the partition.
+              5. If the log cannot be opened and no other replica exists, stop the broker, replace its whole data directory with a copy, and start the broker. Never restore the folder of a partition alone, because its last records may be in the journal. Every partition that has no other replica loses the records after the copy. Without a copy, `barnabas partition elect TOPIC:PARTITION --unclean` gives up the records of the partition.
         - alert: BarnabasCertificateExpiring
           expr: |-
             (barnabas_tls_certificate_expiry_timestamp_seconds{job="barnabas"} - time()) < 172800
