@@ -1,5 +1,7 @@
 #include "controller/balance/cluster_model.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 #include <string>
 
@@ -257,8 +259,18 @@ void ClusterModel::Count(int partition, double sign) {
 }
 
 void ClusterModel::Apply(const Step& step) {
+  CHECK_NE(step.from, step.to) << "a step changes its partition";
+  if (step.from == kNobody) {
+    CHECK(!layout_.Has(step.partition, step.to))
+        << "a broker has at most one replica of a partition";
+  } else {
+    CHECK(layout_.Has(step.partition, step.from))
+        << "a step takes a replica from a broker that has one";
+  }
   Count(step.partition, -1);
   layout_.Apply(step);
+  CHECK(!layout_.ReplicasOf(step.partition).empty())
+      << "no step removes the last replica";
   Count(step.partition, 1);
 }
 

@@ -1,5 +1,7 @@
 #include "controller/balance/move_schedule.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -107,8 +109,13 @@ void MoveSchedule::Add(const PlanDraft::Change& change) {
     waits_.try_emplace(change.goal, std::move(wait));
     return;
   }
-  for (const BrokerId id : targets)
+  CHECK(change.kind != PlanDraft::Kind::kCancellation || targets.empty())
+      << "a cancellation begins no copy";
+  for (const BrokerId id : targets) {
+    CHECK_LT(copies_[id].all, kCopiesMax)
+        << "a copy begins only in a free slot of its target";
     CountCopy(change.partition, id, change.goal);
+  }
   if (!targets.empty())
     model_.observations()->moved[move.key] = {
         model_.partitions()[change.partition].bytes, model_.now()};

@@ -1,5 +1,7 @@
 #include "controller/balance/plan_draft.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 
 #include "controller/planner/replica_rules.h"
@@ -120,8 +122,17 @@ bool PlanDraft::Allows(const Step& step) {
 }
 
 void PlanDraft::Take(const Step& step) {
+  CHECK(model_.layout().StateOf(step.partition).HasLeader())
+      << "only a partition with a leader changes its replicas";
+  CHECK(goal_ == v1::BALANCE_GOAL_REPLICAS ||
+        (step.from != kNobody && step.to != kNobody))
+      << "only a repair changes the number of replicas";
   model_.Apply(step);
-  if (change_of_[step.partition] != kNobody) return;
+  if (const int earlier = change_of_[step.partition]; earlier != kNobody) {
+    CHECK(changes_[earlier].goal == goal_)
+        << "a partition changes for only one goal in a plan";
+    return;
+  }
   change_of_[step.partition] = static_cast<int>(changes_.size());
   changes_.push_back({step.partition, goal_, kind_});
 }

@@ -1,5 +1,8 @@
 // The goal "replicas".
+#include <glog/logging.h>
+
 #include <algorithm>
+#include <optional>
 #include <tuple>
 #include <vector>
 
@@ -137,9 +140,11 @@ void Replace(PlanDraft& draft, int partition, int from, int64_t staying) {
   if (to != kNobody || shrinks) return draft.Take({partition, from, to});
   const int best = layout.Choose(partition, from, placement::kAnyRank,
                                  [](int) { return true; });
-  draft.Refuse(best == kNobody ? Obstacle::kNoBroker
-                               : *draft.CheckTarget({partition, from, best}),
-               partition, best);
+  const std::optional<Obstacle> obstacle =
+      best == kNobody ? Obstacle::kNoBroker
+                      : draft.CheckTarget({partition, from, best});
+  CHECK(obstacle.has_value()) << "a repair uses any broker that fits";
+  draft.Refuse(*obstacle, partition, best);
 }
 
 void Grow(PlanDraft& draft, int partition) {

@@ -137,6 +137,8 @@ absl::Status RaftLog::AdoptSnapshot(const raft::SnapshotId& id,
                                     LogIndex keep_from) {
   snapshot_ = id;
   if (keep_from <= first()) return absl::OkStatus();
+  CHECK(keep_from <= id.index.Next())
+      << "a snapshot contains each entry that is removed";
   RETURN_IF_ERROR(disk_->Trim(keep_from));
   // Keep the term of the new first entry.
   auto kept = terms_.upper_bound(first());
