@@ -111,6 +111,8 @@ absl::Status FolderStore::Write(const std::string& name,
         slash == std::string::npos
             ? "."
             : options_.path.substr(0, std::max<size_t>(slash, 1))));
+    // Only its existence counts, and the file may be that of a user or a node.
+    if (files.Exists(PathOf(name))) return files.SyncDirectory(options_.path);
   }
   RETURN_IF_ERROR(files.CreateDirectory(PathOf(kIncoming)));
   const int64_t hour = absl::ToInt64Hours(options_.clock->Monotonic());

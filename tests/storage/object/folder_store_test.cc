@@ -49,6 +49,11 @@ class FolderStoreTest : public testing::Test {
   uint64_t seed_ = 0;
 };
 
+TEST_F(FolderStoreTest, AFileWithTheNameOfTheIdentityIsNotReplaced) {
+  ASSERT_OK(Put(kIdentityName, "other"));
+  EXPECT_EQ(Get(kIdentityName).value(), "id");
+}
+
 TEST_F(FolderStoreTest, APowerCutLeavesAnObjectWholeOrAbsent) {
   const std::string bytes(10'000, 'x');
   std::set<bool> outcomes;

@@ -72,6 +72,15 @@ class CertsTest(programs.ProgramTest):
         run('openssl verify -x509_strict -CAfile used/ca.crt old.crt '
             'used/tls.crt')
 
+    def test_the_key_of_another_program_is_not_replaced(self):
+        run('mkdir web && openssl req -x509 -newkey ed25519 -nodes '
+            '-subj /CN=web -keyout web/tls.key -out web/tls.crt')
+        for change in 'true', 'rm web/tls.crt':
+            run(change)
+            before = files_of('web')
+            self.assert_fails(f'{CERTS} issue user u web --ca ca', 5, 'tls.key')
+            self.assertEqual(before, files_of('web'))
+
     def test_a_renewal_that_fails_changes_nothing(self):
         run(f'{CERTS} issue user u stuck --ca ca && rm stuck/tls.crt')
         before = files_of('stuck')

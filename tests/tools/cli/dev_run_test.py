@@ -185,6 +185,23 @@ class DevRunTest(programs.ProgramTest):
         run(f'barnabas dev purge -y {flags}')
         self.assertFalse(os.path.exists(self.folder))
 
+    def test_purge_deletes_only_the_objects_in_the_folder_of_the_store(self):
+        store = pathlib.Path(self.folder, 'remote')
+        own = {store / 'client.go', store / 'points/notes.txt'}
+        (store / 'points').mkdir(parents=True)
+        for path in own:
+            path.write_text('text')
+        flags = f'--data "{self.folder}"'
+        with dev_cluster.temporary(flags):
+            run('barnabas config set cluster remote.point.interval.ms=500 && '
+                'barnabas topic create t -c remote.storage.enable=true && '
+                'seq 3 | barnabas produce t -p 0')
+            wait_for('a bundle', lambda: any(store.glob('bundles/*')))
+            run('barnabas topic alter t -c local.retention.ms=1s')
+            wait_for('a chunk', lambda: any(store.glob('*/0/*')))
+        run(f'barnabas dev purge -y {flags}')
+        self.assertEqual(own | {store / 'points'}, set(store.rglob('*')))
+
     def test_a_bound_broker_advertises_the_addresses_of_the_file(self):
         base = next(filter(None, map(dev_cluster.free_base, range(20))))
         file = pathlib.Path(self.folder, 'addresses')

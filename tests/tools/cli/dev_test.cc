@@ -10,6 +10,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "storage/env/net/socket_address.h"
+#include "storage/env/posix_file.h"
+#include "storage/log/identity.h"
 #include "tests/tools/cli/command_fixture.h"
 #include "tools/cli/dev/dev_listeners.h"
 #include "tools/cli/dev/dev_state.h"
@@ -87,6 +89,61 @@ TEST_F(DevTest, PurgeKeepsFilesOfOthers) {
                            "/broker-100/log.txt", "/broker-100/data"}) {
     EXPECT_FALSE(Exists(data + path)) << path;
   }
+}
+
+TEST_F(DevTest, PurgeKeepsAStoreThatTheClusterHasNotClaimed) {
+  const std::string version(20, '0');
+  const std::string id(22, 'A');
+  const std::string floor = home_ + "/remote/floors/" + version;
+  const std::string identity = home_ + "/remote/identity";
+  for (const std::string& path :
+       {identity, floor,
+        absl::StrCat(home_, "/remote/claims/", version, ".", id, ".", id)}) {
+    Write(path);
+    Start(home_);
+    EXPECT_EQ(Run({"dev", "purge", "-y"}).code, 0);
+    EXPECT_TRUE(Exists(path)) << path;
+    std::ofstream(identity) << "Barnabas\n";
+  }
+  EXPECT_TRUE(Exists(floor));
+}
+
+TEST_F(DevTest, CertificatesOfTheUserAreNeitherReplacedNorPurged) {
+  const std::string key = home_ + "/dev-tls/ca/ca.key";
+  Write(key);
+  Start(home_);
+  EXPECT_EQ(Run({"dev", "start", "--tls", "--dry-run"}).code, 5);
+  EXPECT_EQ(Run({"dev", "purge", "-y"}).code, 0);
+  EXPECT_TRUE(Exists(key));
+}
+
+TEST_F(DevTest, PurgeKeepsALinkToTheDirectory) {
+  Write(home_ + "/project/notes.txt");
+  std::filesystem::create_symlink("project", home_ + "/link");
+  Start(home_ + "/link");
+  EXPECT_EQ(Run({"dev", "purge", "-y"}).code, 0);
+  EXPECT_TRUE(Exists(home_ + "/link/notes.txt"));
+}
+
+TEST_F(DevTest, PurgeRefusesADataDirectoryInUse) {
+  Start(home_);
+  const std::string path = home_ + "/broker-100/data/lock";
+  const auto lock = env::PosixFileSystem().Lock(path);
+  EXPECT_EQ(Run({"dev", "purge", "-y"}).code, 5);
+  EXPECT_TRUE(Exists(path));
+}
+
+TEST_F(DevTest, PurgeRefusesTheDataDirectoryOfAnotherCluster) {
+  Start(home_);
+  const std::string data = home_ + "/broker-100/data";
+  std::filesystem::remove_all(data);
+  env::PosixFileSystem files;
+  const log::Identity other{log::kDirectoryFormatVersion,
+                            Uuid::FromRandom(1, 1), NodeId(100), "broker",
+                            Uuid::FromRandom(2, 2)};
+  ASSERT_TRUE(log::WriteIdentity(&files, data, other).ok());
+  EXPECT_EQ(Run({"dev", "purge", "-y"}).code, 5);
+  EXPECT_TRUE(Exists(data));
 }
 
 TEST_F(DevTest, PurgeOfAnotherClusterKeepsTheRunningOne) {

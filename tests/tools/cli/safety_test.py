@@ -260,6 +260,25 @@ class ContextsTest(programs.ProgramTest):
         self.assertIn('no context is selected',
                       run('barnabas context delete spare').stderr)
 
+    def test_a_variable_that_overrides_the_selection_is_named(self):
+        self.write(CONTEXTS.read_text())
+        for variable in 'BARNABAS_BOOTSTRAP', 'BARNABAS_CONTEXT':
+            for words in ('context create new --use', 'context delete new',
+                          'context use spare', 'context list', 'context show',
+                          'context edit', 'dev start -q'):
+                done = run(f'EDITOR=: {variable}=127.0.0.1:1 barnabas {words}')
+                self.assertIn(f'unset {variable}', done.stderr, words)
+        self.assertEqual(
+            '', run('BARNABAS_CONTEXT=dev barnabas dev start -q').stderr)
+        self.assertIn('unset BARNABAS_DEV_DATA',
+                      run('BARNABAS_DEV_DATA=other barnabas dev start').stderr)
+
+    def test_the_local_cluster_keeps_a_context_that_has_its_name(self):
+        self.write('current: dev\ncontexts:\n  dev: {bootstrap: 127.0.0.1:1}\n')
+        self.assertIn('"dev-saved"', run('barnabas dev start -q').stderr)
+        run('barnabas context use -')
+        self.assertEqual(['127.0.0.1:1'], ask('context show')['bootstrap'])
+
     def test_typed_values_work(self):
         self.write('current: a\nprevious: ~\ncontexts:\n  a:\n    tls: FALSE\n'
                    '    bootstrap: host:1\n    cacert: ~/ca/ca.crt\n')

@@ -197,6 +197,39 @@ absl::StatusOr<NamedContext> Contexts::Get(const std::string& name) const {
   return found->second;
 }
 
+std::string Contexts::MoveAside(const std::string& name) {
+  std::string unused = name + "-saved";
+  for (int i = 2; named.contains(unused); ++i)
+    unused = absl::StrCat(name, "-saved-", i);
+  named[unused] = named.at(name);
+  named.erase(name);
+  if (current == name) current = unused;
+  if (previous == name) previous = unused;
+  return unused;
+}
+
+std::string OverrideWarning(const Environment& environment,
+                            const std::string& selected) {
+  std::vector<std::string> names;
+  const auto add_if_set = [&](const char* name) {
+    if (!environment(name).value_or("").empty()) names.emplace_back(name);
+  };
+  add_if_set("BARNABAS_BOOTSTRAP");
+  if (environment("BARNABAS_CONTEXT").value_or(selected) != selected)
+    names.emplace_back("BARNABAS_CONTEXT");
+  if (names.empty() || selected.empty()) return "";
+  // These belong to the other cluster, and would override the context next.
+  for (const char* name : {"BARNABAS_TLS", "BARNABAS_CACERT", "BARNABAS_CERT",
+                           "BARNABAS_KEY", "BARNABAS_SERVER_NAME"})
+    add_if_set(name);
+  for (const LoginField& field : kLoginFields) add_if_set(field.variable);
+  return absl::StrCat("commands in this shell do not use the context \"",
+                      selected, "\", because ", names.front(), " is \"",
+                      environment(names.front()).value_or(""),
+                      "\"; to use the context: unset ",
+                      absl::StrJoin(names, " "));
+}
+
 std::string ContextsPath(const Environment& environment) {
   const std::optional<std::string> own = environment("XDG_CONFIG_HOME");
   if (own.has_value() && !own->empty()) {

@@ -54,6 +54,8 @@ struct Contexts {
   absl::Status Use(const std::string& name);
   // Returns the context, or NotFound with the most similar name.
   absl::StatusOr<NamedContext> Get(const std::string& name) const;
+  // Gives the context `name` an unused name, which it returns.
+  std::string MoveAside(const std::string& name);
   // Tells the user which cluster the next commands use.
   std::string SelectionText() const;
 };
@@ -65,6 +67,11 @@ using Environment =
 std::string ContextsPath(const Environment& environment);
 absl::StatusOr<Contexts> LoadContexts(const Environment& environment);
 absl::Status SaveContexts(const std::string& path, const Contexts& contexts);
+
+// Returns a warning if variables keep commands from using the context
+// `selected`, and otherwise an empty text.
+std::string OverrideWarning(const Environment& environment,
+                            const std::string& selected);
 
 // A name consists of letters, digits, '.', '_' and '-', and is not "-".
 absl::Status CheckContextName(const std::string& name);

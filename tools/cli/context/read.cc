@@ -41,6 +41,8 @@ Tree TreeOfContext(const std::string& name, const NamedContext& context,
 absl::Status RunList(Session& session) {
   ASSIGN_OR_RETURN(const Contexts contexts,
                    LoadContexts(session.world().environment));
+  session.WarnOnce(
+      OverrideWarning(session.world().environment, contexts.current));
   Table table{{{"NAME"}, {"CURRENT"}, {"BOOTSTRAP"}, {"DESCRIPTION"}}, {}};
   Tree list = Tree::List();
   for (const auto& [name, context] : contexts.named) {
@@ -66,6 +68,8 @@ absl::Status RunShow(Session& session, std::string name) {
                         static_cast<int>(ExitCode::kNotFound));
   }
   ASSIGN_OR_RETURN(const NamedContext context, contexts.Get(name));
+  if (name == contexts.current)
+    session.WarnOnce(OverrideWarning(session.world().environment, name));
   Table table{
       {{"NAME"}, {"BOOTSTRAP"}, {"DESCRIPTION"}},
       {{name, absl::StrJoin(context.bootstrap, ","), context.description}}};

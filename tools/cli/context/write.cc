@@ -30,6 +30,8 @@ absl::Status Change(Session& session,
   ASSIGN_OR_RETURN(Contexts contexts,
                    LoadContexts(session.world().environment));
   RETURN_IF_ERROR(change(&contexts));
+  session.WarnDespiteQuiet(
+      OverrideWarning(session.world().environment, contexts.current));
   if (!session.flags().writes.dry_run.empty()) return absl::OkStatus();
   return SaveContexts(path, contexts);
 }
@@ -159,6 +161,7 @@ absl::Status RunEdit(Session& session) {
   if (!before.ok() || before->SelectionText() != after.SelectionText()) {
     session.PrintLine(after.SelectionText());
   }
+  session.WarnDespiteQuiet(OverrideWarning(environment, after.current));
   return absl::OkStatus();
 }
 

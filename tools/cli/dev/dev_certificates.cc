@@ -1,10 +1,15 @@
 #include "tools/cli/dev/dev_certificates.h"
 
+#include <unistd.h>
+
+#include <algorithm>
 #include <filesystem>
 #include <map>
 #include <system_error>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/posix_file.h"
 #include "storage/env/tls/certificate_maker.h"
@@ -18,6 +23,8 @@ constexpr absl::Duration kDevCertificateLife = absl::Hours(24 * 365);
 constexpr absl::Duration kRenewalMargin = absl::Hours(24 * 30);
 // The clock may be set back a little.
 constexpr absl::Duration kBackdating = absl::Minutes(5);
+constexpr const char* kDevTlsFiles[] = {"/ca.crt", "/ca.key", "/tls.crt",
+                                        "/tls.key"};
 
 // Returns the requests, without their periods, by folder.
 std::map<std::string, tls::CertificateRequest> WantedCertificates(
@@ -34,6 +41,29 @@ std::map<std::string, tls::CertificateRequest> WantedCertificates(
         .uris = {tls::NodeUri(cluster.cluster_id, node.id)}};
   }
   return wanted;
+}
+
+std::vector<std::string> CertificateFolders(const DevCluster& cluster) {
+  std::vector<std::string> folders = {CertificateRoot(cluster) + "/ca",
+                                      CertificateRoot(cluster) + "/user"};
+  // These are deleted last, because HasUsedTls reads them.
+  for (const DevNode& node : cluster.nodes)
+    folders.push_back(CertificateFolder(cluster, node));
+  return folders;
+}
+
+// After --no-tls, only the certificates of the nodes show an earlier use.
+bool HasUsedTls(const DevCluster& cluster) {
+  const auto has_certificate = [&](const DevNode& node) {
+    const auto file =
+        tls::ReadPemFile(CertificateFolder(cluster, node) + "/tls.crt");
+    if (!file.ok()) return false;
+    const auto chain = tls::DescribeAll(*file);
+    return chain.ok() &&
+           std::ranges::count(chain->front().uris,
+                              tls::NodeUri(cluster.cluster_id, node.id)) > 0;
+  };
+  return cluster.tls || std::ranges::any_of(cluster.nodes, has_certificate);
 }
 
 absl::Status CheckLasting(const tls::CertifiedKey& own,
@@ -60,12 +90,12 @@ absl::Status CheckIssued(const std::string& folder,
 
 absl::Status DeleteCertificateFolder(const std::string& folder) {
   std::error_code error;
-  for (const char* name : {"/ca.crt", "/ca.key", "/tls.crt", "/tls.key"}) {
+  for (const char* name : kDevTlsFiles) {
     std::filesystem::remove(folder + name, error);
     if (error) return env::PosixError(error.value(), "remove", folder + name);
   }
   // Fails if the directory is not empty, because other files are not ours.
-  std::filesystem::remove(folder, error);
+  ::rmdir(folder.c_str());
   return absl::OkStatus();
 }
 
@@ -105,6 +135,14 @@ client::TlsOptions ClientTlsOf(const DevCluster& cluster) {
   return TlsOfFolder(CertificateRoot(cluster) + "/user");
 }
 
+client::ClientOptions UserOptionsOf(const DevCluster& cluster) {
+  client::ClientOptions options;
+  options.client_name = "barnabas-dev";
+  options.bootstrap = cluster.Bootstrap();
+  options.tls = ClientTlsOf(cluster);
+  return options;
+}
+
 client::ClientOptions PeerOptionsOf(const DevCluster& cluster,
                                     const DevNode& node) {
   client::ClientOptions options;
@@ -113,6 +151,22 @@ client::ClientOptions PeerOptionsOf(const DevCluster& cluster,
   options.credentials.node_id = node.id;
   if (cluster.tls) options.tls = TlsOfFolder(CertificateFolder(cluster, node));
   return options;
+}
+
+absl::Status CheckNoOtherCertificates(const DevCluster& cluster) {
+  if (HasUsedTls(cluster)) return absl::OkStatus();
+  env::PosixFileSystem files;
+  for (const std::string& folder : CertificateFolders(cluster)) {
+    for (const char* name : kDevTlsFiles) {
+      if (!files.Exists(folder + name)) continue;
+      return MakeError(
+          ErrorCode::kDirectoryUnusable,
+          absl::StrCat(folder, name,
+                       " exists, and this cluster did not create it"),
+          "move that folder, or choose another directory with --data");
+    }
+  }
+  return absl::OkStatus();
 }
 
 absl::Status PrepareCertificates(Session& session, const DevCluster& cluster) {
@@ -132,13 +186,12 @@ absl::Status PrepareCertificates(Session& session, const DevCluster& cluster) {
 }
 
 absl::Status DeleteCertificates(const DevCluster& cluster) {
-  for (const auto& [folder, request] : WantedCertificates(cluster)) {
+  if (!HasUsedTls(cluster)) return absl::OkStatus();
+  for (const std::string& folder : CertificateFolders(cluster)) {
     RETURN_IF_ERROR(DeleteCertificateFolder(folder));
   }
-  RETURN_IF_ERROR(DeleteCertificateFolder(CertificateRoot(cluster) + "/ca"));
   // Fails if the directory is not empty.
-  std::error_code error;
-  std::filesystem::remove(CertificateRoot(cluster), error);
+  ::rmdir(CertificateRoot(cluster).c_str());
   return absl::OkStatus();
 }
 

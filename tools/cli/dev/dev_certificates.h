@@ -20,10 +20,17 @@ std::string CertificateFolder(const DevCluster& cluster, const DevNode& node);
 // The options of the cluster's clients. Empty if it uses plaintext.
 client::TlsOptions ClientTlsOf(const DevCluster& cluster);
 
+// The options for calls to the client listeners of all brokers.
+client::ClientOptions UserOptionsOf(const DevCluster& cluster);
+
 // The options for calls to the peer listener of `node`, as that node. No access
 // rule applies to them.
 client::ClientOptions PeerOptionsOf(const DevCluster& cluster,
                                     const DevNode& node);
+
+// Fails if PrepareCertificates would use or replace files that this cluster has
+// not written. Call it before TLS is turned on.
+absl::Status CheckNoOtherCertificates(const DevCluster& cluster);
 
 // Creates the certificates that are missing or unusable, or end within 30 days.
 // Running nodes notice that. Does nothing if the cluster uses plaintext.

@@ -33,6 +33,7 @@
 #include "storage/log/identity.h"
 #include "tools/cli/dev/dev_certificates.h"
 #include "tools/cli/dev/dev_listeners.h"
+#include "tools/cli/dev/dev_store.h"
 #include "tools/cli/dev/node_process.h"
 #include "tools/cli/frame/error_text.h"
 #include "tools/cli/frame/exit_code.h"
@@ -103,8 +104,7 @@ std::string NodeFileText(const DevCluster& cluster, const DevNode& node) {
   }
   // The replicas are on the same disk as the folder.
   if (!node.controller && cluster.remote)
-    absl::StrAppend(&text,
-                    "remote: {url: ", JsonQuoted(cluster.data + "/remote"),
+    absl::StrAppend(&text, "remote: {url: ", JsonQuoted(StoreFolder(cluster)),
                     ", durable: true}\n");
   // With --tls alone, every client needs a certificate.
   if (!node.controller && cluster.access && (cluster.secure || !cluster.tls)) {
@@ -434,6 +434,32 @@ absl::Status PrepareNode(const DevCluster& cluster, const DevNode& node) {
   return FormatNode(cluster, node);
 }
 
+absl::Status CheckMayDelete(const Session& session, const DevCluster& cluster,
+                            const DevNode& node) {
+  env::PosixFileSystem files;
+  const std::string data = DataOf(cluster, node);
+  // An exercise may have damaged or removed the identity.
+  const absl::StatusOr<log::Identity> found = log::ReadIdentity(&files, data);
+  if (found.ok() && found->cluster_id.ToString() != cluster.cluster_id) {
+    return MakeError(
+        ErrorCode::kDirectoryUnusable,
+        absl::StrCat(data, " belongs to another cluster, ",
+                     found->cluster_id.ToString(), "; nothing was deleted"),
+        "move or delete that folder, and repeat the command");
+  }
+  const std::string lock = data + "/lock";
+  if (!files.Exists(lock)) return absl::OkStatus();
+  // A process that is ending releases its lock together with its ports.
+  const absl::Duration until = session.clock().Monotonic() + kPortPatience;
+  while (true) {
+    absl::Status unused = files.Lock(lock).status();
+    if (CodeOf(unused) != ErrorCode::kDirectoryLocked ||
+        session.clock().Monotonic() > until ||
+        session.interrupt().WaitFor(kStep))
+      return unused;
+  }
+}
+
 absl::Status DeleteNode(const DevCluster& cluster, const DevNode& node) {
   std::error_code error;
   for (const std::string& path :
@@ -447,7 +473,7 @@ absl::Status DeleteNode(const DevCluster& cluster, const DevNode& node) {
         "check its owner and permissions");
   }
   // Fails if the directory is not empty, because other files are not ours.
-  fs::remove(cluster.Folder(node), error);
+  ::rmdir(cluster.Folder(node).c_str());
   return absl::OkStatus();
 }
 

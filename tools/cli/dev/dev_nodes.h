@@ -31,7 +31,11 @@ absl::Status CheckNode(const Session& session, const DevCluster& cluster,
                        const DevNode& node);
 // Creates the directory and node file, and formats the directory if necessary.
 absl::Status PrepareNode(const DevCluster& cluster, const DevNode& node);
-// Deletes what PrepareNode and the node itself created, and nothing else.
+// Fails if the data directory of the node belongs to another cluster, or if a
+// process uses it.
+absl::Status CheckMayDelete(const Session& session, const DevCluster& cluster,
+                            const DevNode& node);
+// Deletes the data directory, the node file and the log of the node.
 absl::Status DeleteNode(const DevCluster& cluster, const DevNode& node);
 // Starts the server unless it is running. Continues a paused one.
 absl::Status StartNode(const Session& session, const DevCluster& cluster,

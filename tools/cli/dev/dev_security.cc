@@ -37,11 +37,8 @@ absl::Status AwaitEnforcement(const Session& session, const DevCluster& cluster,
 
 absl::Status SecureCluster(Session& session, const DevCluster& cluster,
                            bool turn_on) {
-  client::ClientOptions options;
-  options.client_name = "barnabas-dev";
-  options.bootstrap = cluster.Bootstrap();
-  options.tls = ClientTlsOf(cluster);
-  ASSIGN_OR_RETURN(const auto as_user, client::SecurityAdmin::Create(options));
+  ASSIGN_OR_RETURN(const auto as_user,
+                   client::SecurityAdmin::Create(UserOptionsOf(cluster)));
   ASSIGN_OR_RETURN(const v1::WhoAmIResponse user, as_user->WhoAmI({}));
   ASSIGN_OR_RETURN(const auto as_node,
                    client::SecurityAdmin::Create(

@@ -319,7 +319,7 @@ absl::Status DeleteCluster(const DevCluster& cluster) {
                      "check its owner and permissions");
   }
   // Fails if the directory is not empty, because other files are not ours.
-  fs::remove(cluster.data, error);
+  ::rmdir(cluster.data.c_str());
   return absl::OkStatus();
 }
 

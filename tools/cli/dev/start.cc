@@ -33,6 +33,7 @@ namespace barnabas::cli {
 namespace {
 
 constexpr char kContext[] = "dev";
+constexpr char kDevDescription[] = "the local cluster of `barnabas dev`";
 constexpr int32_t kFirstBroker = 100;
 constexpr int32_t kFirstController = 1;
 constexpr int64_t kBrokersMax = 16;
@@ -196,6 +197,7 @@ absl::Status ChooseProtocol(const Session& session, const StartFlags& flags,
                   "barnabas dev stop, and then repeat this command"),
         static_cast<int>(ExitCode::kConflict));
   }
+  if (tls) RETURN_IF_ERROR(CheckNoOtherCertificates(*cluster));
   cluster->tls = tls;
   cluster->secure = flags.secure;
   return absl::OkStatus();
@@ -222,16 +224,35 @@ absl::Status ChooseKafkaPort(const StartFlags& flags, DevCluster* cluster) {
   return absl::OkStatus();
 }
 
+// Names the variables that lead the next commands to another cluster.
+void WarnAboutVariables(const Session& session, const DevCluster& cluster) {
+  const DevEnvironment& environment = session.world().environment;
+  session.WarnDespiteQuiet(OverrideWarning(environment, kContext));
+  const std::string addressed = environment(kDevDataVariable).value_or("");
+  if (addressed.empty() || DataDirectory(addressed) == cluster.data) return;
+  session.WarnDespiteQuiet(absl::StrCat(
+      "the other commands of `barnabas dev` in this shell use the cluster in ",
+      addressed, "; to use this one: unset ", kDevDataVariable));
+}
+
 absl::Status SelectContext(Session& session, const DevCluster& cluster) {
   if (cluster.foreground) return absl::OkStatus();
   const std::string path = ContextsPath(session.world().environment);
   ASSIGN_OR_RETURN(Contexts contexts,
                    LoadContexts(session.world().environment));
+  if (const auto present = contexts.Get(kContext);
+      present.ok() && present->description != kDevDescription &&
+      present->bootstrap != cluster.Bootstrap()) {
+    session.WarnDespiteQuiet(
+        absl::StrCat("the local cluster needs the name \"", kContext,
+                     "\", so your context of that name is now \"",
+                     contexts.MoveAside(kContext), "\""));
+  }
   NamedContext& context = contexts.named[kContext];
   context.bootstrap = cluster.Bootstrap();
   context.tls = ClientTlsOf(cluster);
   context.login = {};
-  context.description = "the local cluster of `barnabas dev`";
+  context.description = kDevDescription;
   const std::string before = contexts.current;
   if (before != kContext) RETURN_IF_ERROR(contexts.Use(kContext));
   RETURN_IF_ERROR(SaveContexts(path, contexts));
@@ -240,6 +261,7 @@ absl::Status SelectContext(Session& session, const DevCluster& cluster) {
     session.PrintLine(absl::StrCat("context \"", kContext,
                                    "\" selected instead of \"", before, "\""));
   }
+  WarnAboutVariables(session, cluster);
   return absl::OkStatus();
 }
 
@@ -263,10 +285,13 @@ void AnnounceCluster(Session& session, const DevCluster& cluster,
       absl::StrJoin(brokers, ","), " ready   ",
       absl::ToInt64Milliseconds(took) / 100 / 10.0, " s"));
   if (cluster.foreground) return;
+  const bool overridden =
+      !OverrideWarning(session.world().environment, kContext).empty();
   session.PrintLine(absl::StrCat(
       "  bootstrap ", absl::StrJoin(cluster.Bootstrap(), ","), "   metrics ",
       cluster.tls ? "https" : "http", "://localhost:", http_port,
-      "/metrics   context \"", kContext, "\" selected"));
+      "/metrics   context \"", kContext, "\" selected",
+      overridden ? ", but overridden" : ""));
   if (cluster.kafka) {
     session.PrintLine(
         absl::StrCat("  Kafka clients ", cluster.KafkaBootstrap()));

@@ -11,12 +11,12 @@
 #include "absl/time/time.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
-#include "storage/object/object_store.h"
 #include "tools/cli/context/context_store.h"
 #include "tools/cli/dev/commands.h"
 #include "tools/cli/dev/dev_certificates.h"
 #include "tools/cli/dev/dev_nodes.h"
 #include "tools/cli/dev/dev_state.h"
+#include "tools/cli/dev/dev_store.h"
 #include "tools/cli/dev/node_process.h"
 #include "tools/cli/dev/run_directory.h"
 #include "tools/cli/frame/exit_code.h"
@@ -46,6 +46,8 @@ absl::Status RestoreContext(Session& session) {
   contexts.current = std::exchange(contexts.previous, "");
   RETURN_IF_ERROR(SaveContexts(path, contexts));
   session.PrintLine(contexts.SelectionText());
+  session.WarnOnce(
+      OverrideWarning(session.world().environment, contexts.current));
   return absl::OkStatus();
 }
 
@@ -170,24 +172,20 @@ absl::Status RunPurge(Session& session, const std::string& data_flag) {
     session.PrintDone("would delete the cluster in " + data);
     return absl::OkStatus();
   }
+  // The cluster may have started while the question waited for its answer.
+  for (const DevNode& node : cluster->nodes) {
+    RETURN_IF_ERROR(CheckMayDelete(session, *cluster, node));
+  }
   for (const DevNode& node : cluster->nodes) {
     RETURN_IF_ERROR(DeleteNode(*cluster, node));
   }
   RETURN_IF_ERROR(DeleteCertificates(*cluster));
-  std::error_code error;
-  // A folder of that name may also be the user's own.
-  if (const std::filesystem::path store = data + "/remote";
-      std::filesystem::exists(store / object::kIdentityName, error))
-    std::filesystem::remove_all(store, error);
-  if (error)
-    return MakeError(
-        ErrorCode::kDirectoryUnusable,
-        absl::StrCat(data, "/remote cannot be deleted: ", error.message()),
-        "check its owner and permissions");
+  RETURN_IF_ERROR(DeleteStore(*cluster));
   // Last, so that a failed purge can be repeated.
   RETURN_IF_ERROR(DeleteCluster(*cluster));
   ASSIGN_OR_RETURN(const std::string last, LastStarted(environment));
   if (last == data) RETURN_IF_ERROR(ForgetLastStarted(environment));
+  std::error_code error;
   session.PrintLine(
       std::filesystem::exists(data, error)
           ? absl::StrCat(
@@ -242,7 +240,9 @@ Command DevPurge() {
   auto data = std::make_shared<std::string>();
   Command command{.name = "purge",
                   .summary = "Delete the data of the local cluster"};
-  command.details = "Files that `barnabas dev` did not create are kept.";
+  command.details =
+      "It deletes the folder `data` of each node. Elsewhere, files that the\n"
+      "cluster did not create are kept.";
   command.writes = Writes{.dry_run = true};
   command.flags = {
       {.names = "--data",

@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "metadata/access/principal.h"
 #include "proto/types/error.h"
@@ -130,6 +131,31 @@ absl::Status CheckSameKind(const std::string& folder,
       static_cast<int>(ExitCode::kConflict));
 }
 
+// Other programs use the name tls.key too, and a key cannot be made again.
+absl::Status CheckKeyIsReplaceable(const std::string& folder,
+                                   const tls::PemFile& ca) {
+  env::PosixFileSystem files;
+  const std::string key = folder + "/tls.key";
+  if (!files.Exists(key)) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto signer, tls::DescribeAll(ca));
+  // If the certificate is missing or damaged, the folder's CA shows its origin.
+  for (const char* name : {"/tls.crt", "/ca.crt"}) {
+    const auto file = tls::ReadPemFile(folder + name);
+    const auto chain = file.ok() ? tls::DescribeAll(*file) : file.status();
+    if (!chain.ok()) continue;
+    const std::string& issuer = chain->front().issuer;
+    if (issuer == signer.front().subject ||
+        absl::StartsWith(issuer, "CN=Barnabas CA "))
+      return absl::OkStatus();
+    break;
+  }
+  return WithExitCode(
+      UsageError(key + " exists, and has no certificate from this CA or from a "
+                       "CA that barnabas made",
+                 "choose another folder, or move that file away"),
+      static_cast<int>(ExitCode::kConflict));
+}
+
 absl::Status Issue(Session& session, const IssueFlags& flags,
                    tls::CertificateRequest request) {
   constexpr char kCaHint[] =
@@ -144,6 +170,7 @@ absl::Status Issue(Session& session, const IssueFlags& flags,
     return PrintCertificate(session, present);
   }
   RETURN_IF_ERROR(CheckSameKind(flags.folder, request));
+  RETURN_IF_ERROR(CheckKeyIsReplaceable(flags.folder, ca->certificate));
   RETURN_IF_ERROR(EndWithCa(session, ca->certificate, &request));
   const auto issued = tls::MakeCertificate(*ca, request);
   RETURN_IF_ERROR(
