@@ -36,6 +36,7 @@ absl::StatusOr<int32_t> Create(Session& session, client::Admin& admin,
   if (reply.results(0).has_error()) {
     return FromProto(reply.results(0).error());
   }
+  AwaitBrokers(session, reply.metadata_version());
   const int32_t partitions = reply.results(0).partitions();
   session.PrintLine(
       absl::StrCat("topic \"", wish.topic,

@@ -17,6 +17,7 @@
 #include "proto/types/status_macros.h"
 #include "storage/env/random.h"
 #include "tools/cli/dev/commands.h"
+#include "tools/cli/dev/dev_certificates.h"
 #include "tools/cli/dev/dev_nodes.h"
 #include "tools/cli/dev/dev_security.h"
 #include "tools/cli/dev/node_logs.h"
@@ -26,6 +27,7 @@
 #include "tools/cli/dev/run_flags.h"
 #include "tools/cli/dev/run_watch.h"
 #include "tools/cli/dev/start.h"
+#include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/text_decoder.h"
 #include "tools/cli/frame/values.h"
@@ -216,6 +218,10 @@ absl::Status MakeReady(Session& session, const RunFlags& flags,
     RETURN_IF_ERROR(RemoveRebalanceDelay(*admin));
   }
   RETURN_IF_ERROR(CreateMissingTopics(*admin, flags));
+  if (!flags.topics.empty() && cluster->Bootstrap().size() > 1) {
+    session.UseClientOptions(UserOptionsOf(*cluster));
+    AwaitBrokers(session, /*metadata_version=*/0);
+  }
   if (cluster->secure) {
     RETURN_IF_ERROR(SecureCluster(session, *cluster, flags.start.secure));
   }

@@ -13,6 +13,7 @@
 #include "proto/types/status_macros.h"
 #include "storage/env/tls/certificate.h"
 #include "tools/cli/context/context_store.h"
+#include "tools/cli/frame/broker_wait.h"
 #include "tools/cli/frame/diagnosis.h"
 #include "tools/cli/frame/error_text.h"
 #include "tools/cli/frame/exit_code.h"
@@ -219,7 +220,21 @@ Dialing RealDialing() {
     return std::shared_ptr<client::RawClient>(std::move(raw));
   };
   dialing.explain = ExplainConnectionFailure;
+  dialing.await_brokers = [](const client::ClientOptions& options,
+                             int64_t version) {
+    return AwaitMetadataVersion(options, version, {});
+  };
   return dialing;
+}
+
+void AwaitBrokers(Session& session, int64_t metadata_version) {
+  const auto& await = session.world().dialing.await_brokers;
+  if (!await || session.dry_run()) return;
+  const auto& own = session.client_options();
+  const auto options = own.has_value() ? *own : ClientOptionsFor(session);
+  const absl::Status known =
+      options.ok() ? await(*options, metadata_version) : options.status();
+  if (!known.ok()) session.PrintVerbose(1, std::string(known.message()));
 }
 
 void WarnAboutHiddenTopics(Session& session) {

@@ -48,6 +48,11 @@ absl::StatusOr<std::unique_ptr<client::SchemaAdmin>> ConnectSchemas(
 absl::StatusOr<std::unique_ptr<client::SecurityAdmin>> ConnectSecurityAdmin(
     Session& session);
 
+// Call it after a change of topics. It waits briefly until the running brokers
+// have `metadata_version`, so that the user's next program may ask any of them.
+// The version may be 0 if a broker has made the change. Only -v shows failures.
+void AwaitBrokers(Session& session, int64_t metadata_version);
+
 // For an empty answer about a group: warns if the access rules may have hidden
 // its topics.
 void WarnAboutHiddenTopics(Session& session);

@@ -49,6 +49,9 @@ struct Dialing {
   // Returns the cause of a failure to connect (diagnosis.h). May be empty.
   std::function<absl::Status(const client::ClientOptions&, absl::Status)>
       explain;
+  // Waits until brokers have a metadata version (broker_wait.h). May be empty.
+  std::function<absl::Status(const client::ClientOptions&, int64_t)>
+      await_brokers;
 };
 
 struct CommandEnvironment {

@@ -310,6 +310,7 @@ absl::Status CreateQueue(Session& session, const Definition& flags) {
   } else {
     ASSIGN_OR_RETURN(reply, CreateNewQueue(session, *queues, flags));
   }
+  AwaitBrokers(session, /*metadata_version=*/0);
   if (present.ok()) WarnOfKafkaDefaults(session, flags, *present);
   std::string message = reply.created() ? "created" : "already exists";
   if (!reply.dead_letter_topic().empty())
@@ -344,6 +345,7 @@ absl::Status AlterQueue(Session& session, Definition flags) {
   }
   if (!session.dry_run())
     RETURN_IF_ERROR(AlterSettings(session, flags, /*validate_only=*/false));
+  AwaitBrokers(session, /*metadata_version=*/0);
   return PrintQueueOutcome(session, flags.queue, "changed", Tree::Object());
 }
 

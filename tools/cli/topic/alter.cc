@@ -90,6 +90,7 @@ class Results {
   }
 
   std::vector<Outcome>& outcomes() { return outcomes_; }
+  int64_t metadata_version() const { return merged_.metadata_version(); }
   Tree tree() const {
     Tree tree = TreeOf(merged_);
     for (const auto& [index, deletions] : deletions_) {
@@ -208,6 +209,7 @@ absl::Status RunAlter(Session& session, const AlterFlags& flags) {
           "its earlier records, and consumers may read them out of order"));
     }
   }
+  AwaitBrokers(session, results.metadata_version());
   for (Outcome& outcome : results.outcomes()) {
     ApplyExistsFlags(session, &outcome);
     if (session.dry_run()) absl::StrAppend(&outcome.message, " (dry run)");

@@ -95,6 +95,7 @@ absl::Status RunCreate(Session& session, const CreateFlags& flags) {
                    Connect(session));
   ASSIGN_OR_RETURN(const v1::CreateTopicsResponse reply,
                    admin->CreateTopics(request));
+  AwaitBrokers(session, reply.metadata_version());
   for (const v1::TopicResult& result : reply.results()) {
     outcomes.push_back(
         OutcomeOf(result, absl::StrCat(PlacementText(result),

@@ -49,6 +49,7 @@ absl::Status RunDelete(Session& session,
   }
   ASSIGN_OR_RETURN(const v1::DeleteTopicsResponse reply,
                    admin->DeleteTopics(request));
+  AwaitBrokers(session, reply.metadata_version());
   std::vector<Outcome> outcomes;
   for (const v1::TopicResult& result : reply.results()) {
     outcomes.push_back(OutcomeOf(
