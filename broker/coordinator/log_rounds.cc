@@ -159,7 +159,7 @@ void LogRounds::BeginRound() {
 }
 
 absl::StatusOr<bool> LogRounds::StoreRowsAgain() {
-  if (unsaved_from_.has_value() && !partition_->GivesUpDamage())
+  if (unsaved_from_.has_value() && !partition_->damage().gives_up())
     unsaved_from_.reset();
   if (!unsaved_from_.has_value()) return false;
   Batch rows;

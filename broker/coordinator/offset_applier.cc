@@ -388,7 +388,8 @@ void OffsetApplier::FinishStep(const Step& step) {
           << step.partition->topic()
           << " cannot be applied to its table: " << step.log_status.message();
       if (CodeOf(step.log_status) == ErrorCode::kCorruptRecord) {
-        step.partition->ReportUnusable(step.log_status, /*damaged=*/true);
+        step.partition->damage().ReportUnusable(step.log_status,
+                                                /*damaged=*/true);
       } else {
         HandToAnotherReplica(step.partition);
       }

@@ -21,7 +21,8 @@ absl::Status ReportDamageOf(const Partition& partition,
                             const absl::Status& damage) {
   ASSIGN_OR_RETURN(const std::shared_ptr<const log::PartitionLog> now,
                    partition.Log());
-  if (now.get() == &log) partition.ReportUnusable(damage, /*damaged=*/true);
+  if (now.get() == &log)
+    partition.damage().ReportUnusable(damage, /*damaged=*/true);
   return absl::OkStatus();
 }
 

@@ -23,7 +23,7 @@ namespace barnabas::broker {
 
 // Checks about `bytes_max` bytes, at least one batch, beginning with the batch
 // that contains `from`. Offsets outside of the log are ignored. On damage it
-// calls Partition::ReportUnusable and returns CORRUPT_RECORD with file, offsets
+// reports it to PartitionDamage and returns CORRUPT_RECORD with file, offsets
 // and cause, or the error of the disk. Other errors: those of Partition::Log.
 absl::Status VerifyBatchesAt(const Partition& partition, Offset from,
                              int64_t bytes_max);

@@ -83,7 +83,7 @@ void Compactor::ScanPartitions() {
     const std::shared_ptr<const Partition> partition =
         entry.second.partition.lock();
     return partition == nullptr || !partition->Log().ok() ||
-           partition->repairs() != entry.second.repairs;
+           partition->damage().repairs() != entry.second.repairs;
   });
   passed_over_count_->Set(static_cast<double>(passed_over_.size()));
   std::vector<std::shared_ptr<Partition>> all = deps_.partitions();
@@ -193,7 +193,7 @@ void Compactor::Ended(const Partition& partition,
   const bool stays = Stays(result.status);
   if (stays)
     passed_over_[partition.key()] = {partition.weak_from_this(),
-                                     partition.repairs()};
+                                     partition.damage().repairs()};
   passed_over_count_->Set(static_cast<double>(passed_over_.size()));
   LOG(WARNING) << "Partition " << partition.key() << " (" << partition.topic()
                << ") could not be compacted and is as it was"

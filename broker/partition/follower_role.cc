@@ -12,6 +12,7 @@
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/replacement_batches.h"
+#include "storage/remote/manifest.h"
 
 namespace barnabas::broker {
 

@@ -32,7 +32,7 @@ void LeaderRepair::OnDamage(const absl::Status& why, bool blocks_follower) {
   const LeaderRole& leader = *partition_->leader();
   if (!leader.leading() || leader.state().members().isr.size() > 1) return;
   // A reader may report damage that was repaired while it was reading.
-  attempt_.active |= blocks_follower || partition_->repairs() > 0;
+  attempt_.active |= blocks_follower || partition_->damage().repairs() > 0;
   const std::optional<OffsetRange> range = OffsetRangeOf(why);
   if (attempt_.active && range.has_value() &&
       attempt_.reported.size() < kScansMax) {
@@ -194,7 +194,7 @@ void LeaderRepair::Finish() {
       });
   if (!intact.ok()) return Fail(intact);
   attempt_ = Attempt();
-  partition_->ReportRepair(absl::OkStatus());
+  partition_->damage().ReportRepair(absl::OkStatus());
 }
 
 void LeaderRepair::Fail(const absl::Status& why) {
@@ -202,7 +202,7 @@ void LeaderRepair::Fail(const absl::Status& why) {
   attempt_ = Attempt();
   attempt_.ended = true;
   PublishWanted();
-  if (partition_->Log().ok()) partition_->ReportRepair(why);
+  if (partition_->Log().ok()) partition_->damage().ReportRepair(why);
 }
 
 void LeaderRepair::RunOnWorker(std::function<absl::Status()> work,

@@ -16,7 +16,7 @@
 //   any       another leader epoch                         idle
 //             an error, which `cluster health` shows       ended
 //
-// A Partition owns one object. Wanted is thread-safe, and all other methods are
+// PartitionDamage owns it. Wanted is thread-safe, and all other methods are
 // called on the partition's loop. Scans and removals run on the workers, a few
 // MiB at a time, while producers and readers go on.
 #ifndef BARNABAS_BROKER_PARTITION_LEADER_REPAIR_H_

@@ -61,7 +61,7 @@ void LogOpener::Open(const std::shared_ptr<Partition>& partition,
       deps_.control, workers != nullptr ? workers : deps_.workers, kOpenRetry,
       [this, partition, high_watermark, round, failures] {
         log::LogConfig config = partition->settings().log;
-        config.opens_damaged = partition->GivesUpDamage();
+        config.opens_damaged = partition->damage().gives_up();
         auto log = deps_.directory->OpenLog(partition->key(),
                                             partition->topic(), config);
         if (!log.ok()) {

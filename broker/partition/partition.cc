@@ -255,8 +255,8 @@ std::optional<internal::v1::LogReport> Partition::Report(
                               : LogReport::CONDITION_UNUSABLE);
     return report;
   }
-  report.set_condition(damaged_ ? LogReport::CONDITION_DAMAGED
-                                : LogReport::CONDITION_INTACT);
+  report.set_condition(IsDamaged() ? LogReport::CONDITION_DAMAGED
+                                   : LogReport::CONDITION_INTACT);
   DescribeLog(*now->log, &report);
   return report;
 }
@@ -268,46 +268,6 @@ bool Partition::IsCutOff(const Published& now) const {
              leadership.members.isr,
              deps_.loop->clock().Monotonic() -
                  absl::Milliseconds(now.settings.broker_session_timeout_ms));
-}
-
-void Partition::ReportUnusable(const absl::Status& why, bool damaged) const {
-  if (damaged || CodeOf(why) == ErrorCode::kCorruptLog)
-    return ReportDamage({key_, why, /*damaged=*/true},
-                        /*blocks_follower=*/false);
-  if (deps_.on_unusable != nullptr) deps_.on_unusable({key_, why, damaged});
-}
-
-void Partition::ReportBlockedFollower(const absl::Status& why,
-                                      Offset from) const {
-  if (const auto range = OffsetRangeOf(why))
-    damage_begin_ = range->begin.value();
-  ReportDamage({.key = key_,
-                .why = why,
-                .damaged = true,
-                .blocks_follower = from >= high_watermark()},
-               /*blocks_follower=*/true);
-}
-
-void Partition::ReportDamage(const UnusableLog& log,
-                             bool blocks_follower) const {
-  absl::MutexLock lock(&damage_mutex_);
-  damaged_ = true;
-  if (deps_.on_unusable == nullptr) return;
-  deps_.on_unusable(log);
-  deps_.loop->PostAlways(
-      [weak = weak_from_this(), why = log.why, blocks_follower] {
-        if (const auto self = weak.lock())
-          self->repair_.OnDamage(why, blocks_follower);
-      });
-}
-
-void Partition::ReportRepair(const absl::Status& result) {
-  absl::MutexLock lock(&damage_mutex_);
-  damaged_ = !result.ok();
-  if (result.ok()) ++repairs_;
-  if (deps_.on_unusable == nullptr) return;
-  deps_.on_unusable(
-      {.key = key_, .why = result, .damaged = true, .repair_ended = true});
 }
 
 absl::StatusOr<std::string> Partition::ReadIntact(OffsetRange range) const {
@@ -372,7 +332,7 @@ absl::StatusOr<Outcome> Partition::ReadCommitted(Offset from, ReadFrom source,
     counters_.AddFetched(outcome->size());
   } else if (CodeOf(outcome.status()) == ErrorCode::kCorruptRecord) {
     deps_.metrics->corruptions()->Increment();
-    ReportUnusable(outcome.status(), /*damaged=*/true);
+    damage_.ReportUnusable(outcome.status(), /*damaged=*/true);
   }
   return outcome;
 }
@@ -412,7 +372,7 @@ absl::StatusOr<log::ReadOutcome> Partition::ReadToEnd(
   RETURN_IF_ERROR(CheckServed(*now, epoch));
   const Offset end = now->log->facts().log_end;
   // A follower drops a frame with a damaged batch, also the batches before it.
-  const Offset damage(damage_begin_.load(std::memory_order_relaxed));
+  const Offset damage = damage_.blocked_at();
   absl::StatusOr<log::ReadOutcome> outcome =
       now->log->Read(from, from < damage ? std::min(end, damage) : end,
                      bytes_max, cursor, allocate);
@@ -421,7 +381,7 @@ absl::StatusOr<log::ReadOutcome> Partition::ReadToEnd(
     outcome = now->log->Read(from, end, bytes_max, cursor, allocate);
   if (CodeOf(outcome.status()) == ErrorCode::kCorruptRecord) {
     deps_.metrics->corruptions()->Increment();
-    ReportBlockedFollower(outcome.status(), from);
+    damage_.ReportBlockedFollower(outcome.status(), from);
   }
   return outcome;
 }
@@ -502,7 +462,7 @@ void Partition::Open(absl::StatusOr<std::unique_ptr<log::PartitionLog>> log,
       << " were committed";
   syncer_.Attach(now_->log, now_->settings);
   ApplyLeadership();
-  if (now_->gives_up_damage) repair_.OnEpoch(/*gives_up=*/true);
+  if (damage_.gives_up()) damage_.repair()->OnEpoch(/*gives_up=*/true);
 }
 
 bool Partition::BeginReopening() {
@@ -513,9 +473,7 @@ bool Partition::BeginReopening() {
 
 bool Partition::BeginReopeningDamaged() {
   if (!BeginReopening()) return false;
-  Published next = *now_;
-  next.gives_up_damage = next.leadership.leading && next.leadership.unclean;
-  Replace(std::move(next));
+  damage_.set_gives_up(now_->leadership.leading && now_->leadership.unclean);
   return true;
 }
 
@@ -527,14 +485,14 @@ void Partition::Lead(const Leadership& leadership) {
   }
   const bool next_epoch = leadership.epoch != next.leadership.epoch;
   // The operator's decision applies only to damage that was known before.
-  const bool gives_up = next_epoch && leadership.unclean && damaged_ &&
+  const bool gives_up = next_epoch && leadership.unclean && IsDamaged() &&
                         leadership.leading && next.leadership.leading;
-  if (next_epoch) next.gives_up_damage = gives_up;
+  if (next_epoch) damage_.set_gives_up(gives_up);
   next.leadership = leadership;
   next.proven |= next.log != nullptr && IsProvenBy(leadership);
   Replace(std::move(next));
   if (now_->closed.ok()) ApplyLeadership();
-  if (next_epoch) repair_.OnEpoch(gives_up);
+  if (next_epoch) damage_.repair()->OnEpoch(gives_up);
 }
 
 void Partition::ApplyLeadership() {
@@ -557,7 +515,7 @@ void Partition::ApplyLeadership() {
       committed = std::max(committed, trimmed);
       const LeaderEpoch last = now_->log->facts().last_epoch;
       if (last > leadership.epoch) {
-        ReportUnusable(
+        damage_.ReportUnusable(
             MakeError(ErrorCode::kCorruptLog,
                       absl::StrCat("its last batch has the leader epoch ",
                                    last.value(), ", and the metadata only ",
@@ -641,7 +599,7 @@ Offset Partition::ExpiredEnd(Offset wanted) const {
   LOG(WARNING) << "The age of the records of partition " << key_
                << " cannot be checked: " << end.status().message();
   if (CodeOf(end.status()) == ErrorCode::kCorruptRecord) {
-    ReportUnusable(end.status(), /*damaged=*/true);
+    damage_.ReportUnusable(end.status(), /*damaged=*/true);
   }
   return now_->log->facts().log_start;
 }
@@ -773,7 +731,7 @@ void Partition::OnSynced(const absl::Status& result) {
   LOG_IF(ERROR, !result.ok()) << "Partition " << key_ << " (" << topic_
                               << ") accepts no more batches, because a sync of "
                               << "its log failed: " << result.message();
-  if (!result.ok()) ReportUnusable(result, /*damaged=*/false);
+  if (!result.ok()) damage_.ReportUnusable(result, /*damaged=*/false);
   leader_.OnSynced(result);
   follower_.OnSynced(result);
   // Accepted batches are acknowledged before the log is closed.

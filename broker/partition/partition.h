@@ -38,10 +38,10 @@
 #include "broker/partition/disk_guard.h"
 #include "broker/partition/follower_role.h"
 #include "broker/partition/high_watermark_waiters.h"
-#include "broker/partition/leader_repair.h"
 #include "broker/partition/leader_role.h"
 #include "broker/partition/log_syncer.h"
 #include "broker/partition/node_contacts.h"
+#include "broker/partition/partition_damage.h"
 #include "broker/partition/partition_settings.h"
 #include "broker/partition/produced_batch.h"
 #include "broker/partition/recent_batches.h"
@@ -94,24 +94,6 @@ absl::Status NotLedHere(const Leadership& leadership, PartitionIndex partition,
 
 // Which brokers may serve a reader.
 enum class ReadFrom { kLeader, kAnyReplica };
-
-// A log that cannot be used as it is.
-struct UnusableLog {
-  TopicPartition key;
-  absl::Status why;
-  // Records are damaged or missing, so the log must be copied again. Otherwise
-  // the disk refuses writes.
-  bool damaged = false;
-  // The log is intact, but the leader's log does not continue it.
-  bool outdated = false;
-  // The log is damaged and cannot be opened, or is missing.
-  bool lost = false;
-  // A follower that has all committed records cannot get past the damage.
-  bool blocks_follower = false;
-  // The leader's repair has ended, and `why` is its result. If that is OK, the
-  // log is usable again.
-  bool repair_ended = false;
-};
 
 // Work that runs as the log's writer and may move the log start. It gets the
 // settings and the high watermark.
@@ -199,7 +181,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
       absl::FunctionRef<char*(size_t)> allocate,
       ReadFrom source = ReadFrom::kLeader,
       Isolation isolation = Isolation::kUncommitted) const;
-  // The same with PartitionLog::ReadRange.
+  // Like Read, but uses PartitionLog::ReadRange.
   absl::StatusOr<log::RangeOutcome> ReadRange(
       Offset from, const log::RangeLimits& limits, log::ReadCursor* cursor,
       absl::FunctionRef<char*(size_t)> allocate, ReadFrom source,
@@ -249,22 +231,12 @@ class Partition : public std::enable_shared_from_this<Partition>,
   RemoteRange remote() const { return Snapshot()->leadership.remote; }
   // Returns the offset below which retention keeps no record of the store. See
   // remote::ExpiredEnd.
-  Offset RemoteExpiredEnd(const remote::ManifestEntries& first_page = {}) const;
+  Offset RemoteExpiredEnd(
+      const std::vector<remote::ManifestEntry>& first_page) const;
   // Whether this broker was elected, but serves nothing until CompleteLog has
   // brought its log up to remote().
   bool IsIncomplete() const { return Snapshot()->incomplete; }
-  // For readers of Log() that find it unusable; see UnusableLog.
-  void ReportUnusable(const absl::Status& why, bool damaged) const;
-  // Damage keeps a follower from copying the records from `from` on.
-  void ReportBlockedFollower(const absl::Status& why, Offset from) const;
-  // The repair by the leader has ended with `result`.
-  void ReportRepair(const absl::Status& result);
-  // How often it has succeeded.
-  int64_t repairs() const { return repairs_; }
-  bool IsDamaged() const override { return damaged_; }
-  // Whether this broker leads its epoch in order to give up damaged batches.
-  bool GivesUpDamage() const { return Snapshot()->gives_up_damage; }
-  LeaderRepair* repair() { return &repair_; }
+  PartitionDamage& damage() const { return damage_; }
 
   // Readers that wait for more records, on leaders and followers. They may be
   // woken at once while the log is not open or the partition has no leader.
@@ -281,7 +253,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // open the log again and call Open once more, and false if the partition is
   // closed.
   bool BeginReopening();
-  // The same after an unclean election of a log that is too damaged to open.
+  // Like BeginReopening, after an unclean election of a log that is too damaged
+  // to open.
   bool BeginReopeningDamaged();
   void Lead(const Leadership& leadership);
   void Configure(const PartitionSettings& settings);
@@ -306,7 +279,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
   bool KeepsRemoteRecords() const;
   // Runs `work` as the log's writer. Returns the errors of Serve.
   absl::Status RunOnLog(LogWork work);
-  // The same on every replica, for work that each one does by itself.
+  // Like RunOnLog, for work that every replica does by itself.
   // BROKER_NOT_AVAILABLE while the log is being truncated.
   absl::Status RunOnReplica(LogWork work);
   // The methods of the leader's role. They do nothing if this broker does not
@@ -336,7 +309,6 @@ class Partition : public std::enable_shared_from_this<Partition>,
     bool opened = false;
     // The replica has been in sync with this log.
     bool proven = false;
-    bool gives_up_damage = false;
     bool incomplete = false;
     Leadership leadership;
     PartitionSettings settings;
@@ -372,7 +344,6 @@ class Partition : public std::enable_shared_from_this<Partition>,
                           Offset end, int64_t bytes_max) const;
   bool IsCutOff(const Published& now) const;
   absl::Status RunWork(LogWork work);
-  void ReportDamage(const UnusableLog& log, bool blocks_follower) const;
   // Applies the recorded trim to the log of the leader, up to `limit`. Returns
   // whether the log start has moved.
   bool ApplyTrim(Offset limit);
@@ -401,6 +372,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
   void ReplaceLog(const absl::Status& why) override {
     deps_.on_unusable({.key = key_, .why = why, .outdated = true});
   }
+  bool IsDamaged() const override { return damage_.IsDamaged(); }
   bool IsInSyncHere() const override { return now_->leadership.in_sync_here; }
   bool TakeAwaited() override { return readers_.TakeAwaited(); }
   absl::StatusOr<std::string> ReadIntact(OffsetRange range) const override;
@@ -408,7 +380,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
     return now_->settings.log.compaction.enabled;
   }
   void OnLogFailed(const absl::Status& why) override {
-    ReportUnusable(why, /*damaged=*/false);
+    damage_.ReportUnusable(why, /*damaged=*/false);
   }
   void PublishFollowed(Offset high_watermark) override;
   void Refuse(const ProducedBatch& batch, const absl::Status& why) override {
@@ -435,14 +407,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // one value.
   std::atomic<int64_t> visible_{1};
   std::atomic<int64_t> confirmed_start_{0};
-  // Keeps the reports of damage and repairs in the order in which they change
-  // `damaged_`. It is held while `on_unusable` runs.
-  mutable absl::Mutex damage_mutex_;
-  std::atomic<int64_t> repairs_{0};
-  // A reader has found damaged batches.
-  mutable std::atomic<bool> damaged_{false};
-  // Where the damage begins that a follower has met last.
-  mutable std::atomic<int64_t> damage_begin_{0};
+  mutable PartitionDamage damage_{this, deps_.workers, deps_.on_unusable};
   HighWatermarkWaiters readers_;
   RecentBatches recent_{deps_.cache};
   mutable RemoteTier tier_{this};
@@ -456,7 +421,6 @@ class Partition : public std::enable_shared_from_this<Partition>,
   TransactionGate gate_{key_, deps_.loop, deps_.transactions, this};
   LeaderRole leader_;
   FollowerRole follower_;
-  mutable LeaderRepair repair_{this, deps_.workers};
   // The log is being opened, and Open will be called.
   bool opening_ = true;
   bool closed_ = false;

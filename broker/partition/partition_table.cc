@@ -55,8 +55,9 @@ internal::v1::LogReport LeaderReport(const Partition& partition,
   report.set_topic_id(partition.key().topic.ToString());
   report.set_partition(partition.key().partition.value());
   report.set_leader_epoch(epoch.value());
-  report.set_condition(partition.IsDamaged() ? LogReport::CONDITION_DAMAGED
-                                             : LogReport::CONDITION_INTACT);
+  report.set_condition(partition.damage().IsDamaged()
+                           ? LogReport::CONDITION_DAMAGED
+                           : LogReport::CONDITION_INTACT);
   return report;
 }
 
@@ -544,7 +545,7 @@ bool PartitionTable::CopyAgain(const UnusableLog& log) {
   // open, it is reported again.
   const image::ClusterImage now = image();
   if (log.lost && now.FindPartition(key)->leader == deps_.self &&
-      !missing_.contains(key) && !partition->GivesUpDamage() &&
+      !missing_.contains(key) && !partition->damage().gives_up() &&
       image::LevelOf(now, image::kMetadataFeature) >= image::kSafeguardsLevel) {
     partition->loop()->PostAlways([this, partition] {
       if (!partition->BeginReopeningDamaged()) return;

@@ -10,6 +10,7 @@
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/log_reader.h"
+#include "storage/remote/manifest.h"
 
 namespace barnabas::broker {
 
@@ -80,7 +81,7 @@ Offset Partition::RemoteExpiredEnd(
 bool Partition::KeepsRemoteRecords() const {
   const RemoteRange& remote = now_->leadership.remote;
   if (!remote.HasRecords()) return false;
-  remote_expired_ = RemoteExpiredEnd().value();
+  remote_expired_ = RemoteExpiredEnd(/*first_page=*/{}).value();
   return remote_expired_ < remote.end.value();
 }
 

@@ -23,10 +23,11 @@
 #include "absl/time/time.h"
 #include "storage/env/event_loop.h"
 #include "storage/log/partition_log.h"
-#include "storage/remote/manifest.h"
 
 namespace barnabas::remote {
 class RemoteReader;
+struct Manifest;
+struct ManifestEntry;
 }  // namespace barnabas::remote
 
 namespace barnabas::broker {

@@ -110,13 +110,14 @@ void ExchangeCopies(const std::shared_ptr<Partition>& partition,
   if (!start.copy().encoded().empty()) {
     partition->loop()->PostAlways([partition, start] {
       if (!partition->Serve(LeaderEpoch(start.leader_epoch())).ok()) return;
-      partition->repair()->OnCopy(Offset(start.copy().begin()),
-                                  start.copy().encoded());
+      partition->damage().repair()->OnCopy(Offset(start.copy().begin()),
+                                           start.copy().encoded());
     });
   }
-  const std::optional<OffsetRange> wanted = partition->repair()->Wanted(
-      Offset(start.log_end()),
-      start.has_copy() ? Offset(start.copy().begin()) : kNoOffset);
+  const std::optional<OffsetRange> wanted =
+      partition->damage().repair()->Wanted(
+          Offset(start.log_end()),
+          start.has_copy() ? Offset(start.copy().begin()) : kNoOffset);
   if (!wanted.has_value()) return;
   agreed->mutable_wanted()->set_begin(wanted->begin.value());
   agreed->mutable_wanted()->set_end(wanted->end.value());

@@ -230,7 +230,7 @@ void LeaderFeed::OnPosition(const internal::v1::ReplicaPosition& position) {
   const absl::Status verified =
       VerifyBatchesAt(*partition, ends.written, 2 * kTurnBytesMax);
   if (IsConfirmedDamage(verified)) {
-    partition->ReportBlockedFollower(verified, ends.written);
+    partition->damage().ReportBlockedFollower(verified, ends.written);
   }
   EndSession(position.session(), verified.ok() ? error : verified);
 }

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "broker/remote/eviction.h"
+#include "storage/remote/manifest.h"
 #include "tests/broker/replication/copying_cluster.h"
 #include "tests/support/matchers.h"
 

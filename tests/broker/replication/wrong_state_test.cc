@@ -159,7 +159,7 @@ TEST_F(WrongLeaderTest, ALogThatWasEmptiedByATrimInsideABatchRejoins) {
 
 TEST_F(WrongLeaderTest, ADamagedReplicaJoinsOnlyWithANewLog) {
   cluster_.SetControllerDelay(absl::Seconds(2));
-  cluster_.PartitionOn(3)->ReportUnusable(
+  cluster_.PartitionOn(3)->damage().ReportUnusable(
       MakeError(ErrorCode::kCorruptRecord, "damaged"),
       /*damaged=*/true);
   cluster_.Elect(1, {1, 2});
