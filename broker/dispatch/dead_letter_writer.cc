@@ -41,15 +41,52 @@ absl::Duration DeadLetterWriter::Continue() {
     return absl::InfiniteDuration();
   }
   if (owner_->context().Monotonic() < retry_at_) return retry_at_;
-  for (const Offset offset : unfinished.dead()) {
-    batch_.emplace_back(offset, unfinished.Find(offset)->lease);
-    if (singles_ > 0 || batch_.size() == kLettersPerBatchMax) break;
+  if (const absl::Status readable = CheckReadable(); !readable.ok()) {
+    SetFault(readable);
+    unreadable_ = true;
+  } else if (unreadable_) {
+    ClearFault();
   }
+  const auto& dead = unfinished.dead();
+  for (auto next = dead.begin(); next != dead.end();) {
+    if (const UnreadableRanges::Range* const passed = FindBlocking(*next)) {
+      next = dead.lower_bound(passed->end);
+      continue;
+    }
+    batch_.emplace_back(*next, unfinished.Find(*next)->lease);
+    if (singles_ > 0 || batch_.size() == kLettersPerBatchMax) break;
+    ++next;
+  }
+  // The time is for failed reads. The end of a download causes a call at once.
+  if (batch_.empty()) return owner_->context().Monotonic() + kLetterPause;
   owner_->Commit([this](absl::Status status) {
     if (status.ok()) status = Append();
     if (!status.ok()) Fail(status);
   });
   return absl::InfiniteDuration();
+}
+
+const UnreadableRanges::Range* DeadLetterWriter::FindBlocking(
+    Offset offset) const {
+  const UnreadableRanges::Range* const range =
+      owner_->reader().unreadable().FindBlocking(offset);
+  if (range == nullptr || owner_->progress().settings().copies_records)
+    return range;
+  // A letter without a copy can do without its record.
+  return range->EndsSoon(owner_->context().Monotonic()) ? range : nullptr;
+}
+
+absl::Status DeadLetterWriter::CheckReadable() const {
+  if (!owner_->progress().settings().copies_records) return absl::OkStatus();
+  const auto& dead = owner_->progress().unfinished().dead();
+  for (const auto& [begin, range] : owner_->reader().unreadable().all()) {
+    const auto first = dead.lower_bound(begin);
+    if (first == dead.end() || *first >= range.end) continue;
+    if (!range.error.ok() ||
+        owner_->context().Monotonic() >= range.since + kDownloadTimeout)
+      return range.Cause();
+  }
+  return absl::OkStatus();
 }
 
 void DeadLetterWriter::Disregard(OffsetRange range) {
@@ -87,13 +124,19 @@ absl::Status DeadLetterWriter::Append() {
   batch.set_partition(index.value());
   v1::RecordBatch& letters = *batch.mutable_structured();
   int64_t bytes = 0;
-  for (const auto& [offset, lease] : batch_) {
-    ASSIGN_OR_RETURN(v1::Record letter, LetterOf(offset));
-    bytes += BytesAsSent(letter);
+  for (const auto& entry : batch_) {
+    if (FindBlocking(entry.first) != nullptr) continue;
+    absl::StatusOr<v1::Record> letter = LetterOf(entry.first);
+    // That read may have found the record unreadable.
+    if (FindBlocking(entry.first) != nullptr) continue;
+    RETURN_IF_ERROR(letter.status());
+    bytes += BytesAsSent(*letter);
     if (bytes > kLetterBatchBytes && !letters.records().empty()) break;
-    *letters.add_records() = std::move(letter);
+    batch_[letters.records_size()] = entry;
+    *letters.add_records() = *std::move(letter);
   }
   batch_.resize(letters.records_size());
+  if (batch_.empty()) return absl::OkStatus();
 
   SubjectCall call =
       CallTo(SubjectCall::SUBJECT_DEAD_LETTERS, {topic.id, index}, request);
@@ -122,8 +165,11 @@ absl::StatusOr<v1::Record> DeadLetterWriter::LetterOf(Offset offset) {
   const absl::StatusOr<bool> removed = owner_->IsRemoved(offset);
   if (!removed.ok()) {
     read = removed.status();
+  } else if (const auto* range =
+                 owner_->reader().unreadable().FindBlocking(offset)) {
+    read = range->Cause();
   } else if (!*removed) {
-    read = owner_->reader().ReadAt(offset);
+    read = owner_->reader().ReadAt(offset).WithoutWaiting();
   }
   v1::Record original;
   std::string omitted;
@@ -162,15 +208,20 @@ void DeadLetterWriter::OnAppended(const absl::Status& status) {
     owner_->progress().FinishDead(offset, lease);
   if (singles_ > 0) --singles_;
   refused_ = kNoOffset;
-  ClearFault();
+  if (!unreadable_) ClearFault();
 }
 
 void DeadLetterWriter::Fail(const absl::Status& why) {
   batch_.clear();
   if (!owner_->ended().ok()) return;
+  retry_at_ = owner_->context().Monotonic() + kLetterPause;
+  unreadable_ = false;
+  SetFault(why);
+}
+
+void DeadLetterWriter::SetFault(const absl::Status& why) {
   const absl::Duration now = owner_->context().Monotonic();
   fault_ = WithContext(why, "dead letters cannot be written");
-  retry_at_ = now + kLetterPause;
   failing_since_ = std::min(failing_since_, now);
   if (now - failing_since_ < kLetterFaultTime) return;
   LOG_IF(WARNING, !reported_)
@@ -186,6 +237,7 @@ void DeadLetterWriter::ClearFault() {
                           << " are no longer blocked";
   Stop();
   fault_ = absl::OkStatus();
+  unreadable_ = false;
   failing_since_ = absl::InfiniteDuration();
 }
 

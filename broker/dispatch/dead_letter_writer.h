@@ -5,7 +5,8 @@
 // appends their letters with acks=all, and only then finishes them (Q6). A
 // failure in between can write a letter twice. While the topic refuses, the
 // records stay dead and the writer tries again. A letter whose content the
-// topic refuses is written with its headers only.
+// topic refuses is written with its headers only. A record that cannot be read
+// now does not delay the letters of other records.
 //
 // It runs on the loop of the queue.
 #ifndef BARNABAS_BROKER_DISPATCH_DEAD_LETTER_WRITER_H_
@@ -19,6 +20,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/producer.pb.h"
+#include "broker/dispatch/unreadable_ranges.h"
 #include "broker/queue/queue_types.h"
 #include "proto/types/offsets.h"
 
@@ -41,23 +43,31 @@ class DeadLetterWriter {
   const absl::Status& fault() const { return fault_; }
 
  private:
+  // Returns the range for which the letter of `offset` must wait, or null.
+  const UnreadableRanges::Range* FindBlocking(Offset offset) const;
+  // Returns an error if a letter needs a record whose read fails or hangs.
+  absl::Status CheckReadable() const;
   absl::Status Append();
   absl::StatusOr<v1::Record> LetterOf(Offset offset);
   void OnAppended(const absl::Status& status);
   void Fail(const absl::Status& why);
+  void SetFault(const absl::Status& why);
   void ClearFault();
 
   LedPartition* const owner_;
 
   // The records of the present attempt, with their last leases.
   std::vector<std::pair<Offset, queue::LeaseId>> batch_;
-  // After a batch was refused for its content, so many letters go one by one.
+  // After a batch was refused for its content, this is the number of letters
+  // that are still to be written one by one.
   size_t singles_ = 0;
   // The record whose content the topic has refused, and why.
   Offset refused_ = kNoOffset;
   std::string refusal_;
 
   absl::Status fault_;
+  // Whether `fault_` is a result of CheckReadable.
+  bool unreadable_ = false;
   absl::Duration failing_since_ = absl::InfiniteDuration();
   absl::Duration retry_at_ = -absl::InfiniteDuration();
   // Whether `cluster health` shows the fault.

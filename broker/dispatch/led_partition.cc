@@ -77,7 +77,8 @@ LedPartition::LedPartition(DispatchContext* context, std::string queue,
       epoch_(epoch),
       on_change_(std::move(on_change)),
       progress_({}, context->limits().partition),
-      reader_(context, partition, &progress_),
+      reader_(context, queue_, partition, &progress_,
+              std::bind_front(&LedPartition::ResumeAfter, this)),
       letters_(this) {}
 
 LedPartition::~LedPartition() {
@@ -111,6 +112,32 @@ void LedPartition::OnLoaded(const absl::StatusOr<CoordinatorAnswer>& answer) {
   const absl::Status restored =
       answer.ok() ? Restore(*answer) : answer.status();
   if (!restored.ok()) return End(restored);
+  if (answer->progress().has_end()) return FinishLoad();
+  ChooseStart(answer->is_new_partition());
+}
+
+void LedPartition::ChooseStart(bool is_new_partition) {
+  // Each attempt looks up the same time, and so finds the earlier result.
+  RunWithDownloads(
+      loop_, kDownloadTimeout,
+      [this, weak = weak_from_this(), is_new_partition,
+       now_ms = context_->Now().wall_ms](bool may_wait) -> SharedDownload {
+        const auto self = weak.lock();
+        if (self == nullptr || !ended_.ok()) return nullptr;
+        const ReadStatusOr<Offset> start = FindStart(is_new_partition, now_ms);
+        start_pending_ = may_wait && start.download() != nullptr;
+        if (start_pending_) return start.download();
+        if (start.ok()) {
+          progress_.Reset(start.value());
+          FinishLoad();
+        } else {
+          End(start.WithoutWaiting().status());
+        }
+        return nullptr;
+      });
+}
+
+void LedPartition::FinishLoad() {
   confirmed_at_ = sent_at_;
   const Done begin = [this](const absl::Status& stored) {
     if (!stored.ok()) return End(stored);
@@ -137,11 +164,7 @@ absl::Status LedPartition::Restore(const CoordinatorAnswer& answer) {
   }
   progress_.Configure(queue::SettingsOf(image, queue_));
   RETURN_IF_ERROR(progress_.Load(answer, context_->Now()));
-  if (!answer.progress().has_end()) {
-    ASSIGN_OR_RETURN(const Offset start, FindStart(answer.is_new_partition()));
-    progress_.Reset(start);
-    return absl::OkStatus();
-  }
+  if (!answer.progress().has_end()) return absl::OkStatus();
   const int64_t offsets = progress_.Rewind(
       {positions.log_start, positions.log_end},
       [&](LeaderEpoch epoch) { return partition_->EndOfEpoch(epoch); });
@@ -151,7 +174,8 @@ absl::Status LedPartition::Restore(const CoordinatorAnswer& answer) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<Offset> LedPartition::FindStart(bool is_new_partition) const {
+ReadStatusOr<Offset> LedPartition::FindStart(bool is_new_partition,
+                                             int64_t now_ms) const {
   using Kind = config::StartRule::Kind;
   const queue::QueueSettings& settings = progress_.settings();
   v1::Position position;
@@ -160,7 +184,6 @@ absl::StatusOr<Offset> LedPartition::FindStart(bool is_new_partition) const {
   } else if (settings.start.kind == Kind::kLatest) {
     position.set_end(true);
   } else {
-    const int64_t now_ms = context_->Now().wall_ms;
     position.set_timestamp_ms(now_ms - std::min(now_ms, settings.start.age_ms));
   }
   if (!position.has_start()) RETURN_IF_ERROR(CheckEndCertain());
@@ -307,6 +330,7 @@ absl::StatusOr<LedPartition::Readiness> LedPartition::Prepare(
                      "lead the partition by now",
                      "ask another broker");
   }
+  if (start_pending_) return Readiness::kDownloading;
   if (!loaded_) return Readiness::kPending;
   RETURN_IF_ERROR(Refresh());
   used_ = true;
@@ -320,24 +344,24 @@ absl::StatusOr<LedPartition::Readiness> LedPartition::Prepare(
   if (confirmed_at_ < since ||
       (has_work && now - confirmed_at_ > kConfirmationAge))
     return Readiness::kPending;
-  if (now < paused_until_ && IsDownloading(paused_)) return Readiness::kPending;
-  if (now < paused_until_) return paused_;
   if (has_work) return Readiness::kReady;
-  AwaitRecords();
-  return Readiness::kIdle;
+  return AwaitWork();
 }
 
-void LedPartition::Pause(const absl::Status& why) {
-  if (IsDownloading(why)) {
-    paused_ = why;
-    paused_until_ = context_->Monotonic() + kDownloadPoll;
-    loop_->After(kDownloadPoll, [weak = weak_from_this()] {
-      if (const auto self = weak.lock()) self->on_change_();
-    });
-    return;
-  }
-  paused_ = why;
-  paused_until_ = context_->Monotonic() + kRetryPause;
+absl::StatusOr<LedPartition::Readiness> LedPartition::AwaitWork() {
+  AwaitRecords();
+  const UnreadableRanges::Range* const range = reader_.FindUnreadableWork();
+  if (range == nullptr || progress_.LeaseRoom() == 0) return Readiness::kIdle;
+  RETURN_IF_ERROR(range->error);
+  return range->EndsSoon(context_->Monotonic()) ? Readiness::kDownloading
+                                                : Readiness::kSlowDownload;
+}
+
+void LedPartition::ResumeAfter(const SharedDownload& download) {
+  // Tick notices the end of a download that takes longer.
+  AwaitDownload(loop_, download, kDownloadTimeout, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->Resume();
+  });
 }
 
 void LedPartition::AwaitRecords() {
@@ -360,7 +384,9 @@ void LedPartition::AwaitRecords() {
 
 absl::Status LedPartition::Obstacle() const {
   RETURN_IF_ERROR(letters_.fault());
-  if (context_->Monotonic() < paused_until_ + kBusyConfirmation) return paused_;
+  const UnreadableRanges::Range* const range = reader_.FindUnreadableWork();
+  if (range != nullptr && !range->EndsSoon(context_->Monotonic()))
+    return range->Cause();
   const OffsetRange readable = reader_.readable();
   if (progress_.end() < readable.begin) return UnconfirmedStart(readable.begin);
   if (progress_.end() >= readable.end) {
@@ -444,12 +470,14 @@ void LedPartition::SetTimer(absl::Duration at) {
   timer_ =
       loop_->After(std::max(at - context_->Monotonic(), absl::ZeroDuration()),
                    [weak = weak_from_this()] {
-                     if (const auto self = weak.lock()) self->OnTimer();
+                     const auto self = weak.lock();
+                     if (self == nullptr) return;
+                     self->timer_at_ = absl::InfiniteDuration();
+                     self->Resume();
                    });
 }
 
-void LedPartition::OnTimer() {
-  timer_at_ = absl::InfiniteDuration();
+void LedPartition::Resume() {
   if (!Refresh().ok()) return;
   Continue();
   on_change_();

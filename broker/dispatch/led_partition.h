@@ -43,6 +43,10 @@ class LedPartition : public std::enable_shared_from_this<LedPartition> {
     kIdle,
     // It waits for the coordinator.
     kPending,
+    // Its next records are being downloaded.
+    kDownloading,
+    // That download takes long, so calls without a waiting time do not wait.
+    kSlowDownload,
     kReady,
   };
 
@@ -71,8 +75,9 @@ class LedPartition : public std::enable_shared_from_this<LedPartition> {
   // Says whether a call may take records now. The coordinator must have
   // confirmed the progress since `since`.
   absl::StatusOr<Readiness> Prepare(absl::Duration since);
-  // Prepare returns this error of a read for a moment.
-  void Pause(const absl::Status& why);
+  // Call it if the reader has no work. It returns why, and makes new records
+  // call `on_change`.
+  absl::StatusOr<Readiness> AwaitWork();
 
   // The other methods need a loaded partition.
 
@@ -108,7 +113,10 @@ class LedPartition : public std::enable_shared_from_this<LedPartition> {
  private:
   void OnLoaded(const absl::StatusOr<CoordinatorAnswer>& answer);
   absl::Status Restore(const CoordinatorAnswer& answer);
-  absl::StatusOr<Offset> FindStart(bool is_new_partition) const;
+  // These two choose the first offset of a partition without stored progress.
+  void ChooseStart(bool is_new_partition);
+  ReadStatusOr<Offset> FindStart(bool is_new_partition, int64_t now_ms) const;
+  void FinishLoad();
   // Raises `removed_end_` as far as that does not rest on one replica (W1).
   void CheckLogStart(const image::ClusterImage& image, Offset log_start);
   // Asks the loop of the partition where the logs of the followers begin.
@@ -120,7 +128,9 @@ class LedPartition : public std::enable_shared_from_this<LedPartition> {
   void OnWritten(const absl::Status& status);
   void FailWaiters(const absl::Status& why);
   void SetTimer(absl::Duration at);
-  void OnTimer();
+  // Continues after a timer or a download.
+  void Resume();
+  void ResumeAfter(const SharedDownload& download);
 
   DispatchContext* const context_;
   const std::string queue_;
@@ -142,11 +152,11 @@ class LedPartition : public std::enable_shared_from_this<LedPartition> {
   int64_t counted_ = 0;
 
   bool loaded_ = false;
+  // The lookup of the first offset waits for a download.
+  bool start_pending_ = false;
   std::vector<Done> awaiting_load_;
   absl::Status ended_;
   absl::Duration ended_at_;
-  absl::Status paused_;
-  absl::Duration paused_until_ = -absl::InfiniteDuration();
   std::shared_ptr<ReadWait> wait_;
   env::TimerId timer_ = 0;
   absl::Duration timer_at_ = absl::InfiniteDuration();

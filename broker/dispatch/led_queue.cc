@@ -16,13 +16,15 @@ namespace {
 using Readiness = LedPartition::Readiness;
 
 constexpr absl::Duration kLedQueueTick = absl::Seconds(1);
-// How long a call waits for a partition that waits for the coordinator.
+// How long a call waits for a partition that waits for the coordinator or
+// for a download.
 constexpr absl::Duration kPendingPatience = absl::Seconds(1);
 // A waiting call returns errors after this time, so that its caller does not
 // repeat it without a pause. A failed load is not repeated sooner either.
 constexpr absl::Duration kErrorPause = absl::Milliseconds(50);
 
-absl::Status StillPending() {
+absl::Status StillPending(Readiness readiness) {
+  if (readiness != Readiness::kPending) return Downloading();
   return MakeError(ErrorCode::kCoordinatorNotAvailable,
                    "the leader waits for the coordinator of the queue",
                    "try again in a moment; `barnabas cluster health`");
@@ -163,15 +165,13 @@ void LedQueue::Take(const QueueLeaderCall& call, Demand demand,
   }
   const auto answer = std::make_shared<LeaderAnswer>();
   demand.take = [&broker, request, room, payer, answer](
-                    LedPartition& led,
-                    size_t index) -> absl::StatusOr<queue::LeaseId> {
+                    LedPartition& led, size_t index) -> queue::LeaseId {
     const int32_t lease_ms = request.lease_ms() > 0
                                  ? request.lease_ms()
                                  : led.progress().settings().lease_ms;
     const queue::Grant grant = led.progress().NewGrant(
         /*session=*/0, request.worker_name(), lease_ms, led.context().Now());
-    ASSIGN_OR_RETURN(const int64_t count,
-                     led.reader().TakeRecords(room, grant, answer.get()));
+    const int64_t count = led.reader().TakeRecords(room, grant, answer.get());
     if (count == 0) return 0;
     answer->set_place(static_cast<int32_t>(index));
     answer->set_lease(grant.lease);
@@ -203,17 +203,14 @@ void LedQueue::Acquire(BatchRequest request,
                 .wait = request.wait};
   const auto asked = std::make_shared<const BatchRequest>(std::move(request));
   const auto answer = std::make_shared<AcquiredBatches>();
-  demand.take = [asked, answer](
-                    LedPartition& led,
-                    size_t index) -> absl::StatusOr<queue::LeaseId> {
+  demand.take = [asked, answer](LedPartition& led,
+                                size_t index) -> queue::LeaseId {
     const int32_t lease_ms = led.progress().settings().lease_ms;
     const queue::Grant grant = led.progress().NewGrant(
         asked->session, asked->worker_name, lease_ms, led.context().Now());
-    ASSIGN_OR_RETURN(
-        const int64_t count,
-        led.reader().TakeBatches(
-            {std::max(asked->records_max, 1), asked->bytes_max, !asked->strict},
-            grant, answer.get()));
+    const int64_t count = led.reader().TakeBatches(
+        {std::max(asked->records_max, 1), asked->bytes_max, !asked->strict},
+        grant, answer.get());
     if (count == 0) return 0;
     answer->partition = asked->partitions[index];
     answer->lease_ms = lease_ms;
@@ -300,15 +297,10 @@ absl::StatusOr<Readiness> LedQueue::TryPartition(Demand& demand, size_t index,
     demand.finish(true, errors);
     return Readiness::kReady;
   }
-  const absl::StatusOr<queue::LeaseId> lease = demand.take(*led, index);
+  const queue::LeaseId lease = demand.take(*led, index);
   led->Continue();
-  if (!lease.ok()) {
-    led->Pause(lease.status());
-    if (IsDownloading(lease.status())) return Readiness::kPending;
-    return lease.status();
-  }
-  if (*lease == 0) {
-    if (!led->reader().HasWork()) return TryPartition(demand, index, errors);
+  if (lease == 0) {
+    if (!led->reader().HasWork()) return led->AwaitWork();
     // It has only passed offsets without a record to deliver, and goes on.
     Wake();
     return Readiness::kPending;
@@ -318,7 +310,7 @@ absl::StatusOr<Readiness> LedQueue::TryPartition(Demand& demand, size_t index,
     return Readiness::kReady;
   }
   // The next leader must know of the lease, and of the settlement before it.
-  led->Commit([loaded = led.get(), lease = *lease, index, all = errors,
+  led->Commit([loaded = led.get(), lease, index, all = errors,
                finish = demand.finish](const absl::Status& stored) mutable {
     if (!stored.ok()) {
       loaded->progress().ReturnLease(lease, loaded->context().Now());
@@ -334,7 +326,8 @@ bool LedQueue::TryServe(uint64_t id, Demand& demand) {
   // Callers with different partitions must not always begin at the same ones.
   const uint64_t first = SplitMix64(++turn_) >> 1;
   Errors errors;
-  std::vector<size_t> pending;
+  std::vector<std::pair<size_t, Readiness>> pending;
+  absl::Duration wait = demand.wait;
   for (size_t i = 0; i < count; ++i) {
     const size_t index = (first + i) % count;
     const absl::StatusOr<Readiness> result =
@@ -343,19 +336,20 @@ bool LedQueue::TryServe(uint64_t id, Demand& demand) {
       errors[index] = result.status();
     } else if (*result == Readiness::kReady) {
       return true;
-    } else if (*result == Readiness::kPending) {
-      pending.push_back(index);
+    } else if (*result != Readiness::kIdle) {
+      pending.emplace_back(index, *result);
+      if (*result != Readiness::kSlowDownload)
+        wait = std::max(wait, kPendingPatience);
     }
   }
   demand.troubled = !errors.empty() || !pending.empty();
-  absl::Duration wait = demand.wait;
-  if (!pending.empty()) wait = std::max(wait, kPendingPatience);
   if (!errors.empty()) wait = std::min(wait, kErrorPause);
   const absl::Duration now = context_->Monotonic();
   const absl::Duration deadline = demand.arrived + wait;
   if (now >= deadline) {
     if (errors.empty() && demand.wait < kPendingPatience) {
-      for (const size_t index : pending) errors[index] = StillPending();
+      for (const auto& [index, readiness] : pending)
+        errors[index] = StillPending(readiness);
     }
     demand.finish(false, errors);
     return true;

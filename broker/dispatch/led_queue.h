@@ -60,8 +60,7 @@ class LedQueue : public std::enable_shared_from_this<LedQueue> {
     // Leases records of the partition with this index, and returns their lease,
     // or 0 for none. Without it, the call only waits until a partition is
     // ready.
-    std::function<absl::StatusOr<queue::LeaseId>(LedPartition&, size_t)> take =
-        nullptr;
+    std::function<queue::LeaseId(LedPartition&, size_t)> take = nullptr;
     // Is called once. `found` is false if the records must not go out.
     std::function<void(bool found, const Errors&)> finish = nullptr;
 

@@ -3,6 +3,7 @@
 #include <glog/logging.h>
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -17,6 +18,15 @@ namespace {
 
 using queue::Action;
 using queue::State;
+
+// These timeouts end before those of the calling broker, so that the client
+// learns the cause. A description is also useful without its oldest record.
+constexpr absl::Duration kChangeDownloadTimeout = absl::Seconds(8);
+constexpr absl::Duration kDescribeDownloadTimeout = absl::Seconds(1);
+
+// The keys of the records that a Requeue has read, or nullopt for offsets
+// without a record. The cache of downloads may be too small for all records.
+using RequeuedKeys = std::map<Offset, std::optional<uint64_t>>;
 
 std::optional<Action> ActionOf(v1::SettleAction action) {
   if (action == v1::SETTLE_ACTION_ACCEPT) return Action::kAccept;
@@ -84,21 +94,24 @@ void ListUnfinished(LedPartition& led, int32_t count_max,
   }
 }
 
-absl::Status DescribeProgress(LedPartition& led, int32_t records_max,
-                              v1::QueueProgress* described) {
+ReadStatus DescribeProgress(LedPartition& led, int32_t records_max,
+                            bool may_wait, v1::QueueProgress* described) {
   ASSIGN_OR_RETURN(const Partition::Positions positions,
                    led.partition().Serve(led.epoch()));
   RETURN_IF_ERROR(CheckEndKnown(led.partition(), positions));
   const queue::QueuePartition& progress = led.progress();
   const queue::UnfinishedSet& unfinished = progress.unfinished();
   // It also passes markers, which would otherwise count as a backlog.
-  absl::StatusOr<std::optional<v1::Record>> oldest = led.reader().PeekNew();
+  ReadStatusOr<std::optional<v1::Record>> oldest = led.reader().PeekNew();
+  if (may_wait && oldest.download() != nullptr) return oldest.status();
   absl::Status obstacle = led.Obstacle();
-  obstacle.Update(oldest.status());
+  obstacle.Update(oldest.WithoutWaiting().status());
   const Offset start = progress.start();
   if (start < progress.end()) oldest = led.reader().ReadAt(start);
+  if (may_wait && oldest.download() != nullptr) return oldest.status();
   // The record may be gone or malformed, and then has no time.
-  if (const auto record = oldest.value_or(std::nullopt); record.has_value())
+  if (const auto record = oldest.WithoutWaiting().value_or(std::nullopt);
+      record.has_value())
     described->set_oldest_timestamp_ms(record->timestamp_ms());
   if (!obstacle.ok()) *described->mutable_obstacle() = ToProto(obstacle);
 
@@ -121,9 +134,9 @@ absl::Status DescribeProgress(LedPartition& led, int32_t records_max,
   return absl::OkStatus();
 }
 
-absl::Status ResetProgress(LedPartition& led,
-                           const internal::v1::ResetProgressCall& call,
-                           v1::QueueReset* reset) {
+ReadStatus ResetProgress(LedPartition& led,
+                         const internal::v1::ResetProgressCall& call,
+                         v1::QueueReset* reset) {
   if (!call.position().has_start()) RETURN_IF_ERROR(led.CheckEndCertain());
   const bool committed = led.progress().settings().read_committed;
   ASSIGN_OR_RETURN(
@@ -146,20 +159,25 @@ absl::Status ResetProgress(LedPartition& led,
 }
 
 // Returns whether the record was unfinished before.
-absl::StatusOr<bool> RequeueRecord(LedPartition& led, Offset offset,
-                                   bool dry_run) {
+ReadStatusOr<bool> RequeueRecord(LedPartition& led, Offset offset, bool dry_run,
+                                 RequeuedKeys& keys) {
   queue::QueuePartition& progress = led.progress();
   const queue::Unfinished* const present = progress.unfinished().Find(offset);
   if (present != nullptr && present->state != State::kDead) return true;
   ASSIGN_OR_RETURN(const Partition::Positions positions,
                    led.partition().Serve(led.epoch()));
-  std::optional<v1::Record> record;
+  std::optional<uint64_t> key;
   ASSIGN_OR_RETURN(const bool removed, led.IsRemoved(offset));
   if (!removed && offset < positions.log_end) {
     if (offset >= progress.end()) return true;
-    ASSIGN_OR_RETURN(record, led.reader().ReadAt(offset));
+    if (!keys.contains(offset)) {
+      ASSIGN_OR_RETURN(const auto record, led.reader().ReadAt(offset));
+      if (record.has_value()) key = led.reader().KeyOf(*record);
+      keys.emplace(offset, key);
+    }
+    key = keys.at(offset);
   }
-  if (!record.has_value()) {
+  if (!key.has_value()) {
     return MakeError(
         ErrorCode::kOffsetOutOfRange,
         absl::StrCat("partition ", led.partition().key().partition.value(),
@@ -168,8 +186,7 @@ absl::StatusOr<bool> RequeueRecord(LedPartition& led, Offset offset,
         "`barnabas queue redrive --republish` appends the copy of a dead "
         "letter instead");
   }
-  if (present == nullptr &&
-      (progress.AdmitRoom() == 0 || led.context().AdmitRoom() <= 0)) {
+  if (present == nullptr && led.reader().AdmitRoom() <= 0) {
     return MakeError(
         ErrorCode::kOverloaded,
         absl::StrCat(led.Name(), " has too many unfinished records"),
@@ -177,28 +194,37 @@ absl::StatusOr<bool> RequeueRecord(LedPartition& led, Offset offset,
   }
   if (dry_run) return false;
   led.letters().Disregard({offset, offset.Next()});
-  progress.Requeue(offset, led.reader().KeyOf(*record));
+  progress.Requeue(offset, *key);
   return false;
 }
 
-absl::Status ApplyPartitionCall(LedPartition& led, const QueueLeaderCall& call,
-                                LeaderAnswer* answer) {
+ReadStatus ApplyPartitionCall(LedPartition& led, const QueueLeaderCall& call,
+                              bool may_wait, RequeuedKeys& keys,
+                              LeaderAnswer* answer) {
   RETURN_IF_ERROR(led.CheckRoom());
   if (call.has_settle())
     return SettleRecords(led, call.settle(), answer->mutable_outcomes());
   if (call.has_reset())
     return ResetProgress(led, call.reset(), answer->mutable_reset());
   if (call.has_describe_records()) {
-    return DescribeProgress(led, call.describe_records(),
+    return DescribeProgress(led, call.describe_records(), may_wait,
                             answer->mutable_progress());
   }
   if (!call.has_requeue()) return MalformedPeerMessage();
+  // All records become unfinished together, which keeps the order of a key.
+  for (const int64_t offset : call.requeue().offsets()) {
+    const ReadStatusOr<bool> planned =
+        RequeueRecord(led, Offset(offset), /*dry_run=*/true, keys);
+    if (may_wait && planned.download() != nullptr) return planned.status();
+    if (!planned.ok()) break;
+  }
   // A caller continues at the first error, and would repeat the later records.
   absl::StatusOr<bool> unfinished = false;
   for (const int64_t offset : call.requeue().offsets()) {
     unfinished =
         unfinished.ok()
-            ? RequeueRecord(led, Offset(offset), call.requeue().dry_run())
+            ? RequeueRecord(led, Offset(offset), call.requeue().dry_run(), keys)
+                  .WithoutWaiting()
             : MakeError(ErrorCode::kInvalidRequest,
                         "it was not attempted after an earlier error",
                         "repeat the call without the failed offset");
@@ -212,12 +238,8 @@ absl::Status ApplyPartitionCall(LedPartition& led, const QueueLeaderCall& call,
   return absl::OkStatus();
 }
 
-}  // namespace
-
-void ServePartitionCall(LedPartition& led, const QueueLeaderCall& call,
-                        LeaderDone done) {
-  LeaderAnswer answer;
-  const absl::Status applied = ApplyPartitionCall(led, call, &answer);
+void FinishPartitionCall(LedPartition& led, const absl::Status& applied,
+                         LeaderAnswer answer, LeaderDone done) {
   if (!applied.ok()) {
     led.Continue();
     return done(applied);
@@ -227,6 +249,55 @@ void ServePartitionCall(LedPartition& led, const QueueLeaderCall& call,
     if (!stored.ok()) return done(stored);
     done(std::move(answer));
   });
+}
+
+// Repeats a pending call after each download.
+void AwaitPartitionCall(LedPartition& waiting, const QueueLeaderCall& call,
+                        RequeuedKeys keys, LeaderDone done) {
+  if (const absl::Status room = waiting.context().BeginWait(); !room.ok())
+    return done(room);
+  RunWithDownloads(
+      waiting.loop(),
+      call.has_describe_records() ? kDescribeDownloadTimeout
+                                  : kChangeDownloadTimeout,
+      [weak = waiting.weak_from_this(), context = &waiting.context(), call,
+       keys = std::move(keys),
+       done = std::move(done)](bool may_wait) mutable -> SharedDownload {
+        const std::shared_ptr<LedPartition> led = weak.lock();
+        if (led == nullptr) {
+          context->EndWait();
+          done(MakeError(ErrorCode::kLeaderNotAvailable,
+                         "the leader has dropped the progress of the queue",
+                         "try again in a moment"));
+          return nullptr;
+        }
+        LeaderAnswer answer;
+        ReadStatus applied = led->Refresh();
+        if (applied.ok())
+          applied = ApplyPartitionCall(*led, call, may_wait, keys, &answer);
+        if (may_wait && applied.download() != nullptr) {
+          led->Continue();
+          return applied.download();
+        }
+        context->EndWait();
+        FinishPartitionCall(*led, applied.WithoutWaiting(), std::move(answer),
+                            std::move(done));
+        return nullptr;
+      });
+}
+
+}  // namespace
+
+void ServePartitionCall(LedPartition& led, const QueueLeaderCall& call,
+                        LeaderDone done) {
+  LeaderAnswer answer;
+  RequeuedKeys keys;
+  const ReadStatus applied =
+      ApplyPartitionCall(led, call, /*may_wait=*/true, keys, &answer);
+  if (applied.download() != nullptr)
+    return AwaitPartitionCall(led, call, std::move(keys), std::move(done));
+  FinishPartitionCall(led, applied.WithoutWaiting(), std::move(answer),
+                      std::move(done));
 }
 
 void AcknowledgeRecords(LedPartition& led, queue::SessionId session,

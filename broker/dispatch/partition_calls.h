@@ -3,6 +3,9 @@
 // Each changes or reads the progress at once, and answers when the coordinator
 // has stored or confirmed it (Q2). They run on the loop of the queue, after
 // LedPartition::Refresh.
+//
+// A call that needs evicted records first waits for their downloads, and
+// changes nothing until then.
 #ifndef BARNABAS_BROKER_DISPATCH_PARTITION_CALLS_H_
 #define BARNABAS_BROKER_DISPATCH_PARTITION_CALLS_H_
 

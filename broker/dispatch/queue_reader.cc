@@ -1,5 +1,6 @@
 #include "broker/dispatch/queue_reader.h"
 
+#include <glog/logging.h>
 #include <google/protobuf/arena.h>
 #include <google/protobuf/io/coded_stream.h>
 
@@ -27,8 +28,7 @@ constexpr int64_t kDeliveryBytes = queue::LeaseToken::kTextBytes + 32;
 // Records that are read at once while their keys are not free.
 constexpr int64_t kKeyScanRecords = 256;
 
-absl::Status NotReadable(const Partition& partition, Offset offset) {
-  if (offset < partition.remote().end) return Downloading();
+absl::Status NotReadable(Offset offset) {
   return MakeError(ErrorCode::kLeaderNotAvailable,
                    absl::StrCat("the leader cannot read offset ",
                                 offset.value(), " at the moment"),
@@ -81,12 +81,15 @@ bool QueueReader::Filling::Fits(int64_t size) {
   return true;
 }
 
-QueueReader::QueueReader(const DispatchContext* context,
+QueueReader::QueueReader(const DispatchContext* context, std::string queue,
                          const std::shared_ptr<Partition>& partition,
-                         queue::QueuePartition* progress)
+                         queue::QueuePartition* progress,
+                         std::function<void(const SharedDownload&)> on_pending)
     : context_(context),
+      queue_(std::move(queue)),
       partition_(partition),
       progress_(progress),
+      on_pending_(std::move(on_pending)),
       ahead_(partition, Offset(0), std::nullopt),
       behind_(partition, Offset(0), std::nullopt) {}
 
@@ -101,6 +104,8 @@ void QueueReader::Update(const Partition::Positions& positions) {
     }
   }
   readable_ = {positions.log_start, positions.EndFor(isolation)};
+  local_start_ = positions.local_start;
+  if (!unreadable_.all().empty()) unreadable_.Update(context_->Monotonic());
 }
 
 void QueueReader::ReleaseBatches() {
@@ -113,13 +118,34 @@ int64_t QueueReader::AdmitRoom() const {
 }
 
 bool QueueReader::MayReadNew() const {
-  return readable_.Contains(progress_->end()) && AdmitRoom() > 0;
+  return readable_.Contains(progress_->end()) && AdmitRoom() > 0 &&
+         unreadable_.FindBlocking(progress_->end()) == nullptr;
 }
 
 std::optional<Offset> QueueReader::NextReady(Offset from) {
-  const std::optional<Offset> next =
-      progress_->NextReady(std::max(from, readable_.begin));
-  return next.has_value() && *next < readable_.end ? next : std::nullopt;
+  from = std::max(from, readable_.begin);
+  while (true) {
+    const std::optional<Offset> next = progress_->NextReady(from);
+    if (!next.has_value() || *next >= readable_.end) return std::nullopt;
+    const UnreadableRanges::Range* const passed =
+        unreadable_.FindBlocking(*next);
+    if (passed == nullptr) return next;
+    from = passed->end;
+  }
+}
+
+const UnreadableRanges::Range* QueueReader::FindUnreadableWork() const {
+  const UnreadableRanges::Range* first = nullptr;
+  for (const auto& [begin, range] : unreadable_.all()) {
+    const Offset next =
+        progress_->unfinished().NextReady(begin).value_or(progress_->end());
+    if (next < begin || next >= range.end ||
+        (!range.blocking && range.error.ok()))
+      continue;
+    if (range.EndsSoon(context_->Monotonic())) return &range;
+    if (first == nullptr) first = &range;
+  }
+  return first;
 }
 
 bool QueueReader::HasWork() {
@@ -146,26 +172,45 @@ QueueReader::Filling QueueReader::Begin(Room room,
   return {.room = room, .grant = grant, .idle_reads = kIdleReadsMax};
 }
 
-absl::StatusOr<int64_t> QueueReader::ResultOf(
-    const Filling& filling, const absl::Status& status) const {
-  if (filling.leased == 0 && !status.ok()) return status;
-  context_->CountDeliveries(filling.leased);
-  return filling.leased;
+ReadStatus QueueReader::NoteUnreadable(Offset offset,
+                                       const absl::StatusOr<ReadResult>& read) {
+  // This cause remains if retention has moved on since the last Update.
+  ReadStatus status = NotReadable(offset);
+  if (read.ok() && read->download != nullptr) {
+    status = ReadStatus::Pending(read->download);
+    const UnreadableRanges::Range* const known = unreadable_.Find(offset);
+    if (known == nullptr || known->download != read->download)
+      on_pending_(read->download);
+  } else if (!read.ok() &&
+             CodeOf(read.status()) != ErrorCode::kOffsetOutOfRange) {
+    status = context_->broker().fallback->ForReader(partition_, read.status());
+  }
+  Offset end = offset.Next();
+  // New records get a read of their own.
+  Offset tier_end = std::max(progress_->end(), end);
+  if (offset < local_start_) {
+    tier_end = std::min(tier_end, local_start_);
+    end = partition_->tier().EndOfObject(offset).value_or(tier_end);
+  }
+  const std::optional<OffsetRange> damaged = OffsetRangeOf(read.status());
+  if (damaged.has_value() && damaged->Contains(offset)) end = damaged->end;
+  unreadable_.Add({offset, end}, tier_end, status, context_->Monotonic());
+  return status;
 }
 
-absl::Status QueueReader::Read(PartitionReader& reader, Offset from,
-                               const AnswerRoom& room,
-                               v1::RecordBatch* records) {
+ReadStatus QueueReader::Read(PartitionReader& reader, Offset from,
+                             const AnswerRoom& room, v1::RecordBatch* records) {
   BufferPool* const buffers = context_->broker().buffers;
   reader.SkipTo(from);
-  absl::Status status = reader.ReadStructured(room, buffers, records).status();
+  absl::StatusOr<ReadResult> read =
+      reader.ReadStructured(room, buffers, records);
   // A fault of the memory during one read must not make records dead.
-  if (IsMalformedBatch(status))
-    status = reader.ReadStructured(room, buffers, records).status();
-  // Retention has moved on since the last Update.
-  if (CodeOf(status) == ErrorCode::kOffsetOutOfRange)
-    return NotReadable(*partition_, from);
-  RETURN_IF_ERROR(context_->broker().fallback->ForReader(partition_, status));
+  if (IsMalformedBatch(read.status()))
+    read = reader.ReadStructured(room, buffers, records);
+  if (reader.next() == from && !IsMalformedBatch(read.status()))
+    return NoteUnreadable(from, read);
+  unreadable_.Remove(from);
+  RETURN_IF_ERROR(read.status());
   if (records->records().empty()) return absl::OkStatus();
   // Only the first record can exceed the room.
   const v1::Record& first = records->records(0);
@@ -180,73 +225,80 @@ absl::Status QueueReader::Read(PartitionReader& reader, Offset from,
   return WithOffsetRange(too_large, {offset, offset.Next()});
 }
 
-absl::StatusOr<std::optional<v1::Record>> QueueReader::ReadAt(Offset offset) {
+ReadStatusOr<std::optional<v1::Record>> QueueReader::ReadAt(Offset offset) {
   v1::RecordBatch read;
-  const absl::Status status =
+  const ReadStatus status =
       Read(behind_, offset, {.bytes = 1, .records = 1}, &read);
-  if (IsMalformedBatch(status) && OffsetRangeOf(status)->begin > offset)
+  const absl::Status& error = status.WithoutWaiting();
+  if (IsMalformedBatch(error) && OffsetRangeOf(error)->begin > offset)
     return std::nullopt;
-  RETURN_IF_ERROR(status);
-  if (behind_.next() <= offset) return NotReadable(*partition_, offset);
+  if (!status.ok()) return status;
   if (read.records().empty() || read.records(0).offset() != offset.value())
     return std::nullopt;
   return std::make_optional(std::move(*read.mutable_records(0)));
 }
 
-absl::Status QueueReader::ReadNew(int64_t count, v1::RecordBatch* records) {
+ReadStatus QueueReader::ReadNew(int64_t count, v1::RecordBatch* records) {
   const Offset from = progress_->end();
-  const absl::Status status =
-      Read(ahead_, from,
-           {.bytes = kQueueReadBytes, .records = std::min(count, AdmitRoom())},
-           records);
+  // Another loop may have taken the room, and 0 would mean no limit.
+  const int64_t room = std::max<int64_t>(AdmitRoom(), 1);
+  const ReadStatus read = Read(
+      ahead_, from,
+      {.bytes = kQueueReadBytes, .records = std::min(count, room)}, records);
+  const absl::Status& status = read.WithoutWaiting();
   if (IsMalformedBatch(status)) {
     const OffsetRange range = *OffsetRangeOf(status);
-    if (range.end <= from) return status;
+    if (range.end <= from) return NoteUnreadable(from, status);
     progress_->Advance(range.begin);
     for (int64_t left = context_->limits().partition.dead_max;
          left > 0 && progress_->end() < range.end && AdmitRoom() > 0; --left)
       progress_->GiveUpCorrupt(progress_->end(), AsStd(status.message()));
     return absl::OkStatus();
   }
-  RETURN_IF_ERROR(status);
-  if (ahead_.next() == from) return NotReadable(*partition_, from);
+  if (!read.ok()) return read;
   progress_->Advance(records->records().empty()
                          ? ahead_.next()
                          : Offset(records->records(0).offset()));
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::optional<v1::Record>> QueueReader::PeekNew() {
-  for (int32_t reads = 0; reads < kIdleReadsMax && MayReadNew(); ++reads) {
+ReadStatusOr<std::optional<v1::Record>> QueueReader::PeekNew() {
+  for (int32_t reads = 0; reads < kIdleReadsMax; ++reads) {
+    if (!readable_.Contains(progress_->end()) || AdmitRoom() <= 0) break;
     v1::RecordBatch read;
-    RETURN_IF_ERROR(ReadNew(1, &read));
+    if (const ReadStatus status = ReadNew(1, &read); !status.ok())
+      return status;
     if (!read.records().empty())
       return std::make_optional(std::move(*read.mutable_records(0)));
   }
   return std::nullopt;
 }
 
-absl::StatusOr<int64_t> QueueReader::TakeRecords(Room room,
-                                                 const queue::Grant& grant,
-                                                 LeaderAnswer* answer) {
+int64_t QueueReader::TakeRecords(Room room, const queue::Grant& grant,
+                                 LeaderAnswer* answer) {
   Filling filling = Begin(room, grant);
-  absl::Status status = AddReadyRecords(filling, answer);
-  if (status.ok()) status = AddNewRecords(filling, answer);
-  return ResultOf(filling, status);
+  AddReadyRecords(filling, answer);
+  AddNewRecords(filling, answer);
+  context_->CountDeliveries(filling.leased);
+  return filling.leased;
 }
 
-absl::Status QueueReader::AddReadyRecords(Filling& filling,
-                                          LeaderAnswer* answer) {
+void QueueReader::AddReadyRecords(Filling& filling, LeaderAnswer* answer) {
   const int64_t overhead = kDeliveryBytes + std::ssize(partition_->topic());
   while (!filling.IsFull()) {
     const std::optional<Offset> offset = NextReady(Offset(0));
     if (!offset.has_value()) break;
-    absl::StatusOr<std::optional<v1::Record>> read = ReadAt(*offset);
+    absl::StatusOr<std::optional<v1::Record>> read =
+        ReadAt(*offset).WithoutWaiting();
     if (IsMalformedBatch(read.status())) {
       progress_->GiveUpCorrupt(*offset, AsStd(read.status().message()));
       continue;
     }
-    RETURN_IF_ERROR(read.status());
+    if (!read.ok()) {
+      CHECK(unreadable_.FindBlocking(*offset) != nullptr)
+          << "the reader passes over a record that it cannot read";
+      continue;
+    }
     std::optional<v1::Record>& record = *read;
     if (!record.has_value()) {
       progress_->Drop(*offset);
@@ -258,11 +310,9 @@ absl::Status QueueReader::AddReadyRecords(Filling& filling,
     AddTaken(*record, progress_->Deliver(*offset, filling.grant), answer);
     ++filling.leased;
   }
-  return absl::OkStatus();
 }
 
-absl::Status QueueReader::AddNewRecords(Filling& filling,
-                                        LeaderAnswer* answer) {
+void QueueReader::AddNewRecords(Filling& filling, LeaderAnswer* answer) {
   const int64_t overhead = kDeliveryBytes + std::ssize(partition_->topic());
   // The records that are read beyond those that the response needs.
   int64_t extra = 0;
@@ -271,8 +321,8 @@ absl::Status QueueReader::AddNewRecords(Filling& filling,
     google::protobuf::Arena arena;
     auto& read =
         *google::protobuf::Arena::CreateMessage<v1::RecordBatch>(&arena);
-    RETURN_IF_ERROR(
-        ReadNew(filling.room.records - filling.leased + extra, &read));
+    if (!ReadNew(filling.room.records - filling.leased + extra, &read).ok())
+      return;
     for (const v1::Record& record : read.records()) {
       const Offset offset(record.offset());
       const uint64_t key = KeyOf(record);
@@ -283,7 +333,7 @@ absl::Status QueueReader::AddNewRecords(Filling& filling,
       }
       if (filling.IsFull() || !MayAdd(offset, filling) ||
           !filling.Fits(record.GetCachedSize() + overhead))
-        return absl::OkStatus();
+        return;
       progress_->DeliverNew(offset, key, filling.grant);
       AddTaken(record, 1, answer);
       ++filling.leased;
@@ -292,45 +342,38 @@ absl::Status QueueReader::AddNewRecords(Filling& filling,
     if (!read.records().empty()) progress_->Advance(ahead_.next());
     if (filling.leased == before) --filling.idle_reads;
   }
-  return absl::OkStatus();
 }
 
-absl::Status QueueReader::AdmitByKey(int64_t count) {
+void QueueReader::AdmitByKey(int64_t count) {
   for (int32_t reads = 0; reads < kIdleReadsMax && MayReadNew(); ++reads) {
     if (progress_->unfinished().ready() >= count &&
         NextReady(Offset(0)).has_value())
       break;
     v1::RecordBatch read;
-    RETURN_IF_ERROR(ReadNew(std::max(count, kKeyScanRecords), &read));
+    if (!ReadNew(std::max(count, kKeyScanRecords), &read).ok()) return;
     for (const v1::Record& record : read.records())
       progress_->Admit(Offset(record.offset()), KeyOf(record));
   }
-  return absl::OkStatus();
 }
 
-absl::StatusOr<int64_t> QueueReader::TakeBatches(Room room,
-                                                 const queue::Grant& grant,
-                                                 AcquiredBatches* answer) {
+int64_t QueueReader::TakeBatches(Room room, const queue::Grant& grant,
+                                 AcquiredBatches* answer) {
   Filling filling = Begin(room, grant);
   const bool ordered = progress_->settings().ordered;
   // Keys are only known from decoded records.
-  absl::Status status =
-      ordered ? AdmitByKey(filling.room.records) : absl::OkStatus();
-  status.Update(AddReadyBatches(filling, answer));
-  if (status.ok() && !ordered) status = AddNewBatches(filling, answer);
-  return ResultOf(filling, status);
+  if (ordered) AdmitByKey(filling.room.records);
+  AddReadyBatches(filling, answer);
+  if (!ordered) AddNewBatches(filling, answer);
+  context_->CountDeliveries(filling.leased);
+  return filling.leased;
 }
 
-absl::StatusOr<ReadResult> QueueReader::ReadBatches(Offset from,
-                                                    int64_t bytes) {
+ReadStatusOr<ReadResult> QueueReader::ReadBatches(Offset from, int64_t bytes) {
   behind_.Seek(from);
   absl::StatusOr<ReadResult> read =
       behind_.ReadEncoded({.bytes = bytes}, context_->broker().buffers);
-  if (CodeOf(read.status()) == ErrorCode::kOffsetOutOfRange)
-    return NotReadable(*partition_, from);
-  RETURN_IF_ERROR(
-      context_->broker().fallback->ForReader(partition_, read.status()));
-  if (behind_.next() == from) return NotReadable(*partition_, from);
+  if (behind_.next() == from) return NoteUnreadable(from, read);
+  unreadable_.Remove(from);
   return read;
 }
 
@@ -347,14 +390,15 @@ bool QueueReader::AddBatch(const record::BatchHeader& header,
   return true;
 }
 
-absl::Status QueueReader::AddReadyBatches(Filling& filling,
-                                          AcquiredBatches* answer) {
+void QueueReader::AddReadyBatches(Filling& filling, AcquiredBatches* answer) {
   // The batches of a response are in the order of their offsets.
   Offset from(0);
   while (!filling.IsFull()) {
     std::optional<Offset> offset = NextReady(from);
     if (!offset.has_value()) break;
-    ASSIGN_OR_RETURN(const ReadResult read, ReadBatches(*offset, 1));
+    const ReadStatusOr<ReadResult> stored = ReadBatches(*offset, 1);
+    if (!stored.ok()) continue;
+    const ReadResult& read = stored.value();
     // The log has checked the header. An aborted batch is left out.
     const auto header = record::BatchHeader::Parse(read.encoded);
     const bool has_records =
@@ -370,29 +414,26 @@ absl::Status QueueReader::AddReadyBatches(Filling& filling,
           progress_->LeaseRoom() == 0 || !MayAdd(*offset, filling) ||
           !AddBatch(*header, read.encoded, filling, answer)) {
         filling.room.records = filling.leased;
-        return absl::OkStatus();
+        return;
       }
       AddAcquired(*offset, progress_->Deliver(*offset, filling.grant), answer);
       ++filling.leased;
     }
   }
-  return absl::OkStatus();
 }
 
-absl::Status QueueReader::AddNewBatches(Filling& filling,
-                                        AcquiredBatches* answer) {
+void QueueReader::AddNewBatches(Filling& filling, AcquiredBatches* answer) {
   while (!filling.IsFull() && filling.idle_reads > 0 && MayReadNew()) {
     const int64_t before = filling.leased;
     const int64_t wanted =
         std::min((filling.room.records - filling.leased) * bytes_per_offset_,
                  std::min(filling.room.bytes, queue::kReceiveBytesMax));
-    ASSIGN_OR_RETURN(
-        const ReadResult read,
-        ReadBatches(progress_->end(), filling.idle_reads < kIdleReadsMax
-                                          ? kQueueReadBytes
-                                          : wanted));
-    for (std::string_view rest = read.encoded; !rest.empty();) {
-      if (filling.IsFull()) return absl::OkStatus();
+    const ReadStatusOr<ReadResult> read = ReadBatches(
+        progress_->end(),
+        filling.idle_reads < kIdleReadsMax ? kQueueReadBytes : wanted);
+    if (!read.ok()) return;
+    for (std::string_view rest = read.value().encoded; !rest.empty();) {
+      if (filling.IsFull()) return;
       const record::BatchHeader header = *record::BatchHeader::Parse(rest);
       progress_->Advance(HasRecordsForQueue(header) ? header.base_offset
                                                     : header.NextOffset());
@@ -402,7 +443,7 @@ absl::Status QueueReader::AddNewBatches(Filling& filling,
         if (--count < 0 || (filling.IsFull() && !filling.room.whole_batches) ||
             !MayAdd(offset, filling) ||
             !AddBatch(header, rest, filling, answer))
-          return absl::OkStatus();
+          return;
         progress_->DeliverNew(offset, 0, filling.grant);
         AddAcquired(offset, 1, answer);
         ++filling.leased;
@@ -412,7 +453,6 @@ absl::Status QueueReader::AddNewBatches(Filling& filling,
     progress_->Advance(behind_.next());
     if (filling.leased == before) --filling.idle_reads;
   }
-  return absl::OkStatus();
 }
 
 }  // namespace barnabas::broker

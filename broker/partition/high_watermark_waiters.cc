@@ -44,15 +44,16 @@ void HighWatermarkWaiters::Cancel(uint64_t id) {
   for (auto& [offset, readers] : held_) readers.erase(id);
 }
 
-bool HighWatermarkWaiters::TryHold(Offset offset) {
+void HighWatermarkWaiters::Hold(Offset offset) {
   absl::MutexLock lock(&mutex_);
-  return held_.try_emplace(offset).second;
+  held_.try_emplace(offset);
 }
 
 void HighWatermarkWaiters::Release(Offset offset) {
   absl::ReleasableMutexLock lock(&mutex_);
   const auto held = held_.extract(offset);
   lock.Release();
+  if (held.empty()) return;
   for (auto& [id, wake] : held.mapped()) wake(/*may_read_here=*/false);
 }
 

@@ -44,9 +44,9 @@ class HighWatermarkWaiters {
                      Isolation isolation = Isolation::kUncommitted);
   void Cancel(uint64_t id);
   // Until Release, readers at `offset` wait although it is below the high
-  // watermark, because its records are being downloaded. TryHold returns false
-  // if it is held already. Both are thread-safe.
-  bool TryHold(Offset offset);
+  // watermark, because its records are being downloaded. One Release ends all
+  // holds of an offset. Both methods are thread-safe.
+  void Hold(Offset offset);
   void Release(Offset offset);
 
   // Everything below `high_watermark` can be read.

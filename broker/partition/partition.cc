@@ -337,7 +337,7 @@ absl::StatusOr<Outcome> Partition::ReadCommitted(Offset from, ReadFrom source,
   return outcome;
 }
 
-absl::StatusOr<log::ReadOutcome> Partition::Read(
+absl::StatusOr<PartitionRead> Partition::Read(
     Offset from, int64_t bytes_max, log::ReadCursor* cursor,
     absl::FunctionRef<char*(size_t)> allocate, ReadFrom source,
     Isolation isolation) const {
@@ -345,7 +345,8 @@ absl::StatusOr<log::ReadOutcome> Partition::Read(
       from, source, isolation, [&](const log::PartitionLog& log, Offset end) {
         return log.Read(from, end, bytes_max, cursor, allocate);
       });
-  if (local.ok() || !MayBeEvicted(*this, from, local.status())) return local;
+  if (local.ok()) return PartitionRead{*std::move(local)};
+  if (!MayBeEvicted(*this, from, local.status())) return local.status();
   return ReadEvicted(from, bytes_max, cursor, allocate);
 }
 
@@ -540,6 +541,7 @@ void Partition::ApplyLeadership() {
   if (begins) {
     leader_.Resign(CheckServed(*now_, std::nullopt));
     readers_.Close();
+    tier_.WakeAll();
   }
   if (leadership.replicated && !leadership.copy_from.empty()) {
     follower_.Follow(now_->log,
@@ -811,6 +813,7 @@ void Partition::CloseLog() {
   syncer_.Stop();
   leader_.Resign(now_->closed);
   readers_.Close();
+  tier_.WakeAll();
   auto work = [self = shared_from_this(), log = now_->log] {
     const absl::Status closed =
         log == nullptr ? absl::OkStatus() : log->Close();

@@ -174,14 +174,15 @@ class Partition : public std::enable_shared_from_this<Partition>,
                                   ReadFrom from = ReadFrom::kLeader) const;
   PartitionSettings settings() const;
   // Reads complete batches below the high watermark, or the last stable offset;
-  // see PartitionLog::Read. The result includes aborted batches. It is empty
-  // while evicted records are being downloaded.
-  absl::StatusOr<log::ReadOutcome> Read(
+  // see PartitionLog::Read. The result includes aborted batches. A read of
+  // evicted records may be pending.
+  absl::StatusOr<PartitionRead> Read(
       Offset from, int64_t bytes_max, log::ReadCursor* cursor,
       absl::FunctionRef<char*(size_t)> allocate,
       ReadFrom source = ReadFrom::kLeader,
       Isolation isolation = Isolation::kUncommitted) const;
-  // Like Read, but uses PartitionLog::ReadRange.
+  // Like Read, but uses PartitionLog::ReadRange. A pending read is empty, and
+  // its caller waits in readers().
   absl::StatusOr<log::RangeOutcome> ReadRange(
       Offset from, const log::RangeLimits& limits, log::ReadCursor* cursor,
       absl::FunctionRef<char*(size_t)> allocate, ReadFrom source,
@@ -330,7 +331,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
   Offset StartOf(const Published& now, Offset local_start,
                  Offset high_watermark) const;
   // Reads below the start of the local log.
-  absl::StatusOr<log::ReadOutcome> ReadEvicted(
+  absl::StatusOr<PartitionRead> ReadEvicted(
       Offset from, int64_t bytes_max, log::ReadCursor* cursor,
       absl::FunctionRef<char*(size_t)> allocate) const;
   // Calls `read(log, end)` if there are records for a client. It returns

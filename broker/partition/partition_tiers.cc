@@ -14,7 +14,7 @@
 
 namespace barnabas::broker {
 
-absl::StatusOr<log::ReadOutcome> Partition::ReadEvicted(
+absl::StatusOr<PartitionRead> Partition::ReadEvicted(
     Offset from, int64_t bytes_max, log::ReadCursor* cursor,
     absl::FunctionRef<char*(size_t)> allocate) const {
   const std::shared_ptr<const Published> now = Snapshot();
@@ -30,7 +30,7 @@ absl::StatusOr<log::ReadOutcome> Partition::ReadEvicted(
                      " are neither on this broker nor in the object store"),
         "barnabas cluster health");
   }
-  ASSIGN_OR_RETURN(log::ReadOutcome outcome,
+  ASSIGN_OR_RETURN(PartitionRead outcome,
                    tier_.Read(from, bytes_max, cursor, allocate));
   counters_.AddFetched(outcome.size());
   return outcome;

@@ -1,5 +1,7 @@
 #include "broker/partition/remote_tier.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 
 #include "broker/partition/partition.h"
@@ -45,29 +47,6 @@ Offset EndOfUploaded(const log::PartitionLog& log,
   return std::clamp(end, facts.log_start, facts.log_end);
 }
 
-absl::Status Downloading() {
-  return WithRetryAfter(
-      MakeError(ErrorCode::kRemoteUnavailable,
-                "the records are being downloaded from the object store",
-                "try again; if this lasts, run barnabas remote check"),
-      absl::ToInt64Milliseconds(kDownloadPoll));
-}
-
-bool IsDownloading(const absl::Status& status) {
-  return CodeOf(status) == ErrorCode::kRemoteUnavailable &&
-         RetryAfterOf(status) == absl::ToInt64Milliseconds(kDownloadPoll);
-}
-
-void RepeatWhileDownloading(env::EventLoop* loop,
-                            absl::AnyInvocable<bool(bool may_wait)> attempt,
-                            int polls_left) {
-  if (attempt(polls_left > 0)) return;
-  loop->After(kDownloadPoll, [loop, polls_left,
-                              attempt = std::move(attempt)]() mutable {
-    RepeatWhileDownloading(loop, std::move(attempt), polls_left - 1);
-  });
-}
-
 struct RemoteTier::Slice {
   absl::StatusOr<remote::RemoteReader::Batches> batches;
   std::atomic<bool> ready = false;
@@ -80,9 +59,41 @@ absl::Duration RemoteTier::Now() const {
 void RemoteTier::Set(Loaded loaded) {
   absl::ReleasableMutexLock lock(&mutex_);
   loaded_ = std::move(loaded);
-  const std::vector<Offset> unlisted = std::exchange(unlisted_, {});
+  const std::set<Offset> unlisted = std::exchange(unlisted_, {});
+  const SharedDownload awaited = std::exchange(next_manifest_, nullptr);
   lock.Release();
   for (const Offset each : unlisted) partition_->readers()->Release(each);
+  if (awaited != nullptr) awaited->End();
+}
+
+ReadStatus RemoteTier::AwaitManifest() {
+  RETURN_IF_ERROR(loaded_.error);
+  if (next_manifest_ == nullptr)
+    next_manifest_ = std::make_shared<PendingDownload>();
+  return ReadStatus::Pending(next_manifest_);
+}
+
+void RemoteTier::WakeAll() {
+  absl::ReleasableMutexLock lock(&mutex_);
+  std::vector<SharedDownload> awaited = {next_manifest_};
+  for (const auto& [from, download] : downloads_) awaited.push_back(download);
+  for (const auto& [key, lookup] : lookups_)
+    awaited.push_back(lookup.result.download());
+  lock.Release();
+  for (const SharedDownload& each : awaited) {
+    if (each != nullptr) each->WakeAll();
+  }
+}
+
+std::optional<Offset> RemoteTier::EndOfObject(Offset offset) const {
+  const auto listed = manifest();
+  if (listed == nullptr) return std::nullopt;
+  for (const auto* list : {&listed->pages, &listed->chunks}) {
+    for (const remote::ManifestEntry& each : *list) {
+      if (each.end > offset) return each.end;
+    }
+  }
+  return std::nullopt;
 }
 
 std::shared_ptr<const remote::Manifest> RemoteTier::manifest() const {
@@ -90,7 +101,7 @@ std::shared_ptr<const remote::Manifest> RemoteTier::manifest() const {
   return loaded_.manifest;
 }
 
-absl::StatusOr<std::shared_ptr<RemoteTier::Slice>> RemoteTier::ReadBlock(
+ReadStatusOr<std::shared_ptr<RemoteTier::Slice>> RemoteTier::ReadBlock(
     Offset from, int64_t bytes_max, int blocks_ahead) {
   absl::ReleasableMutexLock lock(&mutex_);
   if (const auto failed = failures_.find(from); failed != failures_.end()) {
@@ -100,14 +111,22 @@ absl::StatusOr<std::shared_ptr<RemoteTier::Slice>> RemoteTier::ReadBlock(
   const Loaded loaded = loaded_;
   if (loaded.manifest == nullptr || from >= loaded.manifest->end) {
     RETURN_IF_ERROR(loaded.error);
-    if (unlisted_.size() == kRememberedMax) return Downloading();
-    if (partition_->readers()->TryHold(from)) unlisted_.push_back(from);
-    return nullptr;
+    if (unlisted_.size() == kRememberedMax && !unlisted_.contains(from))
+      return Downloading();
+    unlisted_.insert(from);
+    partition_->readers()->Hold(from);
+    return AwaitManifest();
   }
-  lock.Release();
   // The caller's next attempt sees the new log start.
   if (from < loaded.manifest->start) return Downloading();
-  if (!partition_->readers()->TryHold(from)) return nullptr;
+  // Each read holds the offset again, because the end of an earlier download
+  // may release it late.
+  partition_->readers()->Hold(from);
+  if (const auto running = downloads_.find(from); running != downloads_.end())
+    return ReadStatus::Pending(running->second);
+  const auto download = std::make_shared<PendingDownload>();
+  downloads_.emplace(from, download);
+  lock.Release();
   const auto slice = std::make_shared<Slice>();
   loaded.reader->Read(
       loaded.manifest, {from, bytes_max, blocks_ahead},
@@ -123,21 +142,25 @@ absl::StatusOr<std::shared_ptr<RemoteTier::Slice>> RemoteTier::ReadBlock(
         if (const auto alive = owner.lock())
           OnDownloaded(from, batches.status());
       });
-  if (!slice->ready) return nullptr;
+  if (!slice->ready) return ReadStatus::Pending(download);
   RETURN_IF_ERROR(slice->batches.status());
   return slice;
 }
 
 void RemoteTier::OnDownloaded(Offset from, const absl::Status& result) {
+  absl::ReleasableMutexLock lock(&mutex_);
+  const auto ended = downloads_.extract(from);
+  CHECK(!ended.empty()) << "each read of the store has one result";
   if (!result.ok()) {
-    const absl::MutexLock lock(&mutex_);
     if (failures_.size() == kRememberedMax) failures_.clear();
     failures_[from] = {result, Now() + kErrorLife};
   }
+  lock.Release();
   partition_->readers()->Release(from);
+  ended.mapped()->End();
 }
 
-absl::StatusOr<log::ReadOutcome> RemoteTier::Read(
+absl::StatusOr<PartitionRead> RemoteTier::Read(
     Offset from, int64_t bytes_max, log::ReadCursor* cursor,
     absl::FunctionRef<char*(size_t)> allocate) {
   // A cursor without a segment counts the blocks to read ahead.
@@ -147,25 +170,28 @@ absl::StatusOr<log::ReadOutcome> RemoteTier::Read(
       std::clamp<int64_t>(continues ? 4 * cursor->position : 0, 1,
                           remote::RemoteReader::kBlocksAheadMax));
   const auto listed = manifest();
-  log::ReadOutcome outcome{.bytes = {}, .next_offset = from};
+  PartitionRead outcome{{.bytes = {}, .next_offset = from}};
   std::vector<std::shared_ptr<Slice>> slices;
   int64_t size = 0;
   do {
     const auto slice = ReadBlock(outcome.next_offset, bytes_max - size,
                                  slices.empty() ? ahead : 0);
-    if (slices.empty()) RETURN_IF_ERROR(slice.status());
-    if (!slice.ok() || *slice == nullptr) break;
-    const remote::BlockSlice& read = *(*slice)->batches;
+    if (!slice.ok()) {
+      if (!slices.empty()) break;
+      if (slice.download() == nullptr) return slice.WithoutWaiting().status();
+      outcome.download = slice.download();
+      return outcome;
+    }
+    const remote::BlockSlice& read = *slice.value()->batches;
     if (size > 0 && size + std::ssize(read.bytes) > bytes_max) break;
     size += std::ssize(read.bytes);
     outcome.next_offset = read.next_offset;
     outcome.aborted.insert(outcome.aborted.end(), read.aborted.begin(),
                            read.aborted.end());
-    slices.push_back(*slice);
+    slices.push_back(slice.value());
   } while (size < bytes_max && slices.size() < kBlocksPerReadMax &&
            listed != nullptr && outcome.next_offset < listed->end);
-  if (size == 0) return outcome;
-  // Of the entries for one transaction, that of the first block remains.
+  // Of the entries for one transaction, the first one remains.
   log::AbortedList& aborted = outcome.aborted;
   std::stable_sort(
       aborted.begin(), aborted.end(),
@@ -189,23 +215,35 @@ RemoteTier::TimeResult RemoteTier::Search(const Loaded& loaded,
                                           std::optional<int64_t> timestamp_ms) {
   const std::pair key(evicted.begin, timestamp_ms);
   const Offset end = loaded.manifest->end;
+  const auto download = std::make_shared<PendingDownload>();
   {
     const absl::MutexLock lock(&mutex_);
     const auto known = lookups_.find(key);
     if (known != lookups_.end() && known->second.end >= evicted.end &&
         Now() < known->second.until)
       return known->second.result;
-    if (lookups_.size() >= kRememberedMax) lookups_.clear();
-    lookups_[key] = {end};
+    // BlockCache and the workers limit the number of running lookups.
+    if (lookups_.size() >= kRememberedMax) {
+      std::erase_if(lookups_, [](const auto& each) {
+        return each.second.result.download() == nullptr;
+      });
+    }
+    lookups_.insert_or_assign(key, Lookup{end, ReadStatus::Pending(download)});
   }
-  const auto found = [this, key, end, owner = partition_->weak_from_this()](
-                         const TimeResult& result) {
-    const auto alive = owner.lock();
-    if (alive == nullptr) return;
-    const absl::MutexLock lock(&mutex_);
-    lookups_[key] = {
-        end, result,
-        result.ok() ? absl::InfiniteDuration() : Now() + kErrorLife};
+  const auto found = [this, key, end, download,
+                      owner = partition_->weak_from_this()](
+                         const remote::RemoteReader::TimeResult& result) {
+    if (const auto alive = owner.lock()) {
+      const absl::MutexLock lock(&mutex_);
+      // A lookup in a newer manifest may have replaced this one.
+      const auto own = lookups_.find(key);
+      if (own != lookups_.end() && own->second.result.download() == download) {
+        own->second = {
+            end, result,
+            result.ok() ? absl::InfiniteDuration() : Now() + kErrorLife};
+      }
+    }
+    download->End();
   };
   if (timestamp_ms.has_value()) {
     loaded.reader->FindTime(loaded.manifest, evicted.begin, *timestamp_ms,
@@ -217,7 +255,7 @@ RemoteTier::TimeResult RemoteTier::Search(const Loaded& loaded,
   const absl::MutexLock lock(&mutex_);
   const auto known = lookups_.find(key);
   if (known == lookups_.end() || known->second.end < evicted.end)
-    return Downloading();
+    return ReadStatus::Pending(download);
   return known->second.result;
 }
 
@@ -226,9 +264,9 @@ RemoteTier::TimeResult RemoteTier::FindTime(
     const std::optional<log::PartitionLog::TimeMatch>& local) {
   absl::ReleasableMutexLock lock(&mutex_);
   const Loaded loaded = loaded_;
-  lock.Release();
   if (loaded.manifest == nullptr || loaded.manifest->end < evicted.end)
-    return loaded.error.ok() ? Downloading() : loaded.error;
+    return AwaitManifest();
+  lock.Release();
   const int64_t least_ms =
       timestamp_ms.value_or(local.has_value() ? local->timestamp_ms : 0);
   if (NewestIn(*loaded.manifest, evicted) < least_ms) return local;

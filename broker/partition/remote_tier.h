@@ -2,8 +2,9 @@
 //
 // It holds the newest committed manifest that the broker has loaded, and
 // answers from the cache of downloads. No method waits for the store. A read
-// that needs a download returns nothing, and the partition's readers() wake the
-// reader afterwards. A lookup by time returns Downloading() instead.
+// or a lookup that needs a download is pending (pending_download.h). The end of
+// the download also wakes the partition's readers() at that offset, so streams
+// wait for evicted records as they do for new ones.
 //
 // Thread-safe. Errors: REMOTE_UNAVAILABLE, OVERLOADED and CORRUPT_RECORD, but
 // never OFFSET_OUT_OF_RANGE, after which clients would skip records.
@@ -15,13 +16,14 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "storage/env/event_loop.h"
+#include "broker/partition/pending_download.h"
 #include "storage/log/partition_log.h"
 
 namespace barnabas::remote {
@@ -54,21 +56,15 @@ struct RemoteRange {
 Offset EndOfUploaded(const log::PartitionLog& log,
                      const remote::Manifest& manifest);
 
-// The same call may succeed after kDownloadPoll. Callers that can wait repeat
-// it, at most kDownloadPollsMax times.
-inline constexpr absl::Duration kDownloadPoll = absl::Milliseconds(10);
-inline constexpr int kDownloadPollsMax = 1000;
-absl::Status Downloading();
-bool IsDownloading(const absl::Status& status);
-// Calls `attempt` now, and then on `loop` until it returns true. It must do so
-// if its argument is false.
-void RepeatWhileDownloading(env::EventLoop* loop,
-                            absl::AnyInvocable<bool(bool may_wait)> attempt,
-                            int polls_left = kDownloadPollsMax);
+// The result of a read that has not failed.
+struct PartitionRead : log::ReadOutcome {
+  // It is set if the read is pending. The result has no batches then.
+  SharedDownload download = nullptr;
+};
 
 class RemoteTier {
  public:
-  // Readers get the error of a download for so long, before it is tried again.
+  // Readers get the error of a download for this time, until it is retried.
   static constexpr absl::Duration kErrorLife = absl::Seconds(1);
   static constexpr size_t kRememberedMax = 256;
   static constexpr size_t kBlocksPerReadMax = 8;
@@ -80,8 +76,7 @@ class RemoteTier {
     // Why a newer manifest could not be loaded.
     absl::Status error = {};
   };
-  using TimeResult =
-      absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>>;
+  using TimeResult = ReadStatusOr<std::optional<log::PartitionLog::TimeMatch>>;
 
   explicit RemoteTier(Partition* partition) : partition_(partition) {}
 
@@ -89,13 +84,18 @@ class RemoteTier {
   std::shared_ptr<const remote::Manifest> manifest() const;
 
   // Like PartitionLog::Read, for an offset below the committed remote end.
-  absl::StatusOr<log::ReadOutcome> Read(
-      Offset from, int64_t bytes_max, log::ReadCursor* cursor,
-      absl::FunctionRef<char*(size_t)> allocate);
+  absl::StatusOr<PartitionRead> Read(Offset from, int64_t bytes_max,
+                                     log::ReadCursor* cursor,
+                                     absl::FunctionRef<char*(size_t)> allocate);
   // Completes the result of a search in the log, which lacks the offsets
   // `evicted`. Without a timestamp, it finds the largest one.
   TimeResult FindTime(OffsetRange evicted, std::optional<int64_t> timestamp_ms,
                       const std::optional<log::PartitionLog::TimeMatch>& local);
+  // Returns the end of the chunk or page that has `offset`, or nullopt if the
+  // loaded manifest has none.
+  std::optional<Offset> EndOfObject(Offset offset) const;
+  // Makes all callers that wait for a download repeat their reads.
+  void WakeAll();
 
   // Whether uploaded records may leave the disks, so that new replicas need not
   // copy them.
@@ -116,17 +116,16 @@ class RemoteTier {
   struct Lookup {
     // The end of the manifest that was searched.
     Offset end;
-    TimeResult result = Downloading();
+    TimeResult result;
     absl::Duration until = absl::InfiniteDuration();
   };
 
-  // Returns null if the batches are not in the cache.
-  absl::StatusOr<std::shared_ptr<Slice>> ReadBlock(Offset from,
-                                                   int64_t bytes_max,
-                                                   int blocks_ahead);
+  ReadStatusOr<std::shared_ptr<Slice>> ReadBlock(Offset from, int64_t bytes_max,
+                                                 int blocks_ahead);
   void OnDownloaded(Offset from, const absl::Status& result);
   TimeResult Search(const Loaded& loaded, OffsetRange evicted,
                     std::optional<int64_t> timestamp_ms);
+  ReadStatus AwaitManifest() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Duration Now() const;
 
   Partition* const partition_;
@@ -134,11 +133,15 @@ class RemoteTier {
   std::atomic<bool> evicts_ = false;
   std::atomic<int64_t> compaction_limit_ = INT64_MAX;
 
-  // It is taken before that of the partition's readers.
+  // It is taken before the lock of the partition's readers.
   mutable absl::Mutex mutex_;
   Loaded loaded_ ABSL_GUARDED_BY(mutex_);
   // The readers at these offsets wait for a manifest.
-  std::vector<Offset> unlisted_ ABSL_GUARDED_BY(mutex_);
+  std::set<Offset> unlisted_ ABSL_GUARDED_BY(mutex_);
+  // The next call of Set ends it. It is null while no read needs a manifest.
+  SharedDownload next_manifest_ ABSL_GUARDED_BY(mutex_);
+  // The running reads by their offsets. BlockCache limits their number.
+  std::map<Offset, SharedDownload> downloads_ ABSL_GUARDED_BY(mutex_);
   std::map<Offset, Failure> failures_ ABSL_GUARDED_BY(mutex_);
   // By log start and timestamp.
   std::map<std::pair<Offset, std::optional<int64_t>>, Lookup> lookups_

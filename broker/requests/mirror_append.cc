@@ -21,22 +21,24 @@
 namespace barnabas::broker {
 namespace {
 
-absl::Status DescribeMirrorEnd(const Partition& partition, bool with_epoch,
-                               v1::MirrorEnd* end) {
+// The other partitions of a call wait for a download too.
+constexpr absl::Duration kMirrorDownloadTimeout = absl::Seconds(2);
+
+ReadStatus DescribeMirrorEnd(const Partition& partition, bool with_epoch,
+                             v1::MirrorEnd* end) {
   ASSIGN_OR_RETURN(const Partition::Positions now,
                    partition.Serve(std::nullopt));
   end->set_log_start(now.log_start.value());
   end->set_source_epoch(-1);
   if (!with_epoch || end->log_start() >= end->end()) return absl::OkStatus();
   std::string bytes;
-  ASSIGN_OR_RETURN(const log::ReadOutcome last,
+  ASSIGN_OR_RETURN(const PartitionRead last,
                    partition.Read(Offset(end->end() - 1), /*bytes_max=*/1,
                                   nullptr, [&](size_t size) {
                                     bytes.resize(size);
                                     return bytes.data();
                                   }));
-  if (last.bytes.empty() && end->end() <= now.local_start.value())
-    return Downloading();
+  if (last.download != nullptr) return ReadStatus::Pending(last.download);
   if (const auto header = record::BatchHeader::Parse(last.bytes))
     end->set_source_epoch(header->base_sequence);
   return absl::OkStatus();
@@ -140,17 +142,23 @@ class MirrorAppendCall final
 
   void Finish(int index, const absl::Status& status) {
     const bool reads = request_.partitions(index).with_epoch();
-    auto describe = [self = shared_from_this(), index, reads] {
+    auto describe = [self = shared_from_this(), index,
+                     reads](bool may_wait) -> SharedDownload {
       Part& part = self->parts_[index];
-      part.result = DescribeMirrorEnd(
+      const ReadStatus described = DescribeMirrorEnd(
           *part.partition, reads, self->response_.mutable_partitions(index));
+      part.result = described.WithoutWaiting();
+      return may_wait ? described.download() : nullptr;
     };
     if (!status.ok()) {
       parts_[index].result = status;
     } else if (reads) {
-      context_.reading->At(index)->PostAlways(std::move(describe));
+      env::EventLoop* const loop = context_.reading->At(index);
+      loop->PostAlways([loop, describe = std::move(describe)] {
+        RunWithDownloads(loop, kMirrorDownloadTimeout, describe);
+      });
     } else {
-      describe();
+      describe(/*may_wait=*/false);
     }
   }
 

@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "barnabas/v1/consumer.pb.h"
+#include "broker/partition/pending_download.h"
 #include "broker/requests/broker_context.h"
 #include "metadata/access/caller.h"
 
@@ -22,14 +23,16 @@ namespace barnabas::broker {
 
 // Returns the first record at or after a time, or without a time the record
 // with the largest one, if that record is below the high watermark.
-absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>> FindCommittedTime(
+ReadStatusOr<std::optional<log::PartitionLog::TimeMatch>> FindCommittedTime(
     const BrokerContext& context, const std::shared_ptr<Partition>& partition,
     std::optional<int64_t> timestamp_ms);
 
-absl::Status OffsetsForTimes(const BrokerContext& context,
-                             const access::Caller& caller,
-                             const v1::OffsetsForTimesRequest& request,
-                             v1::OffsetsForTimesResponse* response);
+// If the result is pending, the response is complete too. The entries that need
+// a download then have the error REMOTE_UNAVAILABLE.
+ReadStatus OffsetsForTimes(const BrokerContext& context,
+                           const access::Caller& caller,
+                           const v1::OffsetsForTimesRequest& request,
+                           v1::OffsetsForTimesResponse* response);
 
 }  // namespace barnabas::broker
 

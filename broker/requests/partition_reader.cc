@@ -18,8 +18,8 @@
 namespace barnabas::broker {
 namespace {
 
-absl::StatusOr<Offset> AtTime(const Partition& partition, int64_t timestamp_ms,
-                              Offset high_watermark) {
+ReadStatusOr<Offset> AtTime(const Partition& partition, int64_t timestamp_ms,
+                            Offset high_watermark) {
   ASSIGN_OR_RETURN(const std::optional<log::PartitionLog::TimeMatch> match,
                    FindTime(partition, timestamp_ms));
   if (!match.has_value()) return high_watermark;
@@ -51,7 +51,7 @@ bool HasValidChecksum(const record::BatchView& batch) {
 
 }  // namespace
 
-absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>> FindTime(
+ReadStatusOr<std::optional<log::PartitionLog::TimeMatch>> FindTime(
     const Partition& partition, std::optional<int64_t> timestamp_ms) {
   ASSIGN_OR_RETURN(const std::shared_ptr<const log::PartitionLog> log,
                    partition.Log());
@@ -108,10 +108,10 @@ absl::Status CheckEndKnown(const Partition& partition,
       20);
 }
 
-absl::StatusOr<Offset> ResolvePosition(const Partition& partition,
-                                       const v1::Position& position,
-                                       const v1::Position& otherwise,
-                                       ReadFrom source, Isolation isolation) {
+ReadStatusOr<Offset> ResolvePosition(const Partition& partition,
+                                     const v1::Position& position,
+                                     const v1::Position& otherwise,
+                                     ReadFrom source, Isolation isolation) {
   const v1::Position& wanted =
       position.at_case() == v1::Position::AT_NOT_SET ? otherwise : position;
   // Only the leader knows the end.
@@ -158,9 +158,9 @@ absl::StatusOr<Offset> ResolvePosition(const Partition& partition,
       {now.log_start, now.log_end});
 }
 
-absl::StatusOr<std::optional<Offset>> ResolveStop(const Partition& partition,
-                                                  const v1::Position& until,
-                                                  Isolation isolation) {
+ReadStatusOr<std::optional<Offset>> ResolveStop(const Partition& partition,
+                                                const v1::Position& until,
+                                                Isolation isolation) {
   if (until.at_case() == v1::Position::AT_NOT_SET) return std::nullopt;
   if (until.has_offset()) return Offset(until.offset());
   ASSIGN_OR_RETURN(
@@ -216,7 +216,7 @@ void PartitionReader::SkipTo(Offset offset) {
   run_->held = run_->held && run_->record.offset >= offset;
 }
 
-absl::StatusOr<log::ReadOutcome> PartitionReader::ReadLog(
+absl::StatusOr<PartitionRead> PartitionReader::ReadLog(
     int64_t bytes_max, BufferPool* buffers,
     std::unique_ptr<BufferPool::Buffer>* buffer) {
   if (cursor_.next != next_) cursor_ = log::ReadCursor{.next = next_};
@@ -244,15 +244,20 @@ absl::StatusOr<ReadResult> PartitionReader::ReadEncoded(const AnswerRoom& room,
     return read;
   }
   const Offset end = partition_->high_watermark();
-  const absl::StatusOr<log::ReadOutcome> stored =
+  const absl::StatusOr<PartitionRead> stored =
       ReadLog(room.bytes, buffers, &read.buffer);
   if (!stored.ok()) return ConfirmDamage(*partition_, stored.status(), next_);
+  if (stored->download != nullptr) {
+    read.download = stored->download;
+    return read;
+  }
   live_ = stored->next_offset >= end;
   // The client cannot check the batches that are left out.
   const bool filters =
       isolation_ == Isolation::kCommitted && !stored->aborted.empty();
+  const log::ReadOutcome& whole = *stored;
   const log::ReadOutcome outcome =
-      check_encoded_ || filters ? log::IntactPart(*stored, next_) : *stored;
+      check_encoded_ || filters ? log::IntactPart(whole, next_) : whole;
   if (outcome.bytes.empty() && !stored->bytes.empty()) {
     RETURN_IF_ERROR(VerifyBatchesAt(*partition_, next_, /*bytes_max=*/1));
     return MakeError(
@@ -290,10 +295,13 @@ absl::StatusOr<ReadResult> PartitionReader::ReadStructured(
     if (run_ == nullptr) {
       if (std::exchange(log_read, true)) break;
       auto run = std::make_unique<Run>();
-      const absl::StatusOr<log::ReadOutcome> outcome =
+      const absl::StatusOr<PartitionRead> outcome =
           ReadLog(room.bytes, buffers, &run->buffer);
       if (!outcome.ok()) return result(outcome.status());
-      if (outcome->bytes.empty()) break;
+      if (outcome->bytes.empty()) {
+        read.download = outcome->download;
+        break;
+      }
       run->batches = record::BatchReader(outcome->bytes);
       if (isolation_ == Isolation::kCommitted)
         run->aborted = log::AbortedBatches(outcome->aborted);

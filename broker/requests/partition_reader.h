@@ -59,21 +59,21 @@ absl::Status CheckEndKnown(const Partition& partition,
                            const Partition::Positions& now);
 
 // Like PartitionLog::FindTime, but confirms and reports damage that it meets.
-absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>> FindTime(
+ReadStatusOr<std::optional<log::PartitionLog::TimeMatch>> FindTime(
     const Partition& partition, std::optional<int64_t> timestamp_ms);
 
 // Returns the present offset for `position`. If it is empty, `otherwise` is
 // used, and if that is empty too, the start of the log. A replica that does not
 // lead knows only the start and offsets; for other positions, and offsets above
 // its log, it returns NOT_LEADER.
-absl::StatusOr<Offset> ResolvePosition(
+ReadStatusOr<Offset> ResolvePosition(
     const Partition& partition, const v1::Position& position,
     const v1::Position& otherwise, ReadFrom source = ReadFrom::kLeader,
     Isolation isolation = Isolation::kUncommitted);
 
 // Returns the present stop offset for `until`, or nullopt if it is empty. The
 // offset may be above the end of the log.
-absl::StatusOr<std::optional<Offset>> ResolveStop(
+ReadStatusOr<std::optional<Offset>> ResolveStop(
     const Partition& partition, const v1::Position& until,
     Isolation isolation = Isolation::kUncommitted);
 
@@ -102,6 +102,8 @@ struct ReadResult {
   std::unique_ptr<BufferPool::Buffer> buffer;
   // Or these, after PartitionReader::UseCache.
   CachedBatches cached;
+  // It is set if the reader stands before records that are being downloaded.
+  SharedDownload download;
 };
 
 class PartitionReader {
@@ -131,7 +133,7 @@ class PartitionReader {
   void Release();
 
   void Seek(Offset offset);
-  // The same, but a step forward within the present batch keeps that batch.
+  // Like Seek, but a step forward within the present batch keeps that batch.
   void SkipTo(Offset offset);
   // Encoded reads leave the checksums to the client from now on.
   void SkipChecksums() { check_encoded_ = false; }
@@ -152,7 +154,7 @@ class PartitionReader {
   struct Run;
 
   // Reads complete batches from next_ on, without moving it.
-  absl::StatusOr<log::ReadOutcome> ReadLog(
+  absl::StatusOr<PartitionRead> ReadLog(
       int64_t bytes_max, BufferPool* buffers,
       std::unique_ptr<BufferPool::Buffer>* buffer);
   // Returns records of run_ until the response is full (true) or none is left.

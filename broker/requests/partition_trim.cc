@@ -22,7 +22,7 @@ namespace {
 absl::StatusOr<Offset> TrimTargetOf(const Partition& partition,
                                     const v1::Position& to) {
   if (to.has_offset()) return Offset(to.offset());
-  return ResolvePosition(partition, to, to);
+  return ResolvePosition(partition, to, to).WithoutWaiting();
 }
 
 absl::Status BeyondHighWatermark(const Partition& partition, Offset target,

@@ -53,7 +53,7 @@ absl::Status CheckNotTruncated(const Partition& partition,
       {.offset = known->second, .epoch = known->first});
 }
 
-absl::StatusOr<std::unique_ptr<FetchSession>> FetchSession::Open(
+ReadStatusOr<std::unique_ptr<FetchSession>> FetchSession::Open(
     const ServiceContext& context, const access::Caller& caller,
     const v1::AddSession& add) {
   const image::ClusterImage image = context.table->image();
@@ -74,16 +74,18 @@ absl::StatusOr<std::unique_ptr<FetchSession>> FetchSession::Open(
     RETURN_IF_ERROR(CheckNotTruncated(*partition, LeaderEpoch(add.last_epoch()),
                                       Offset(add.begin().offset())));
   }
-  const absl::StatusOr<Offset> from =
+  const ReadStatusOr<Offset> from =
       ResolvePosition(*partition, add.begin(), v1::Position(), source,
                       IsolationOf(add.isolation()));
-  RETURN_IF_ERROR(for_reader(from.status()));
-  const absl::StatusOr<std::optional<Offset>> until =
+  if (from.download() != nullptr) return from.status();
+  RETURN_IF_ERROR(for_reader(from.WithoutWaiting().status()));
+  const ReadStatusOr<std::optional<Offset>> until =
       ResolveStop(*partition, add.until(), IsolationOf(add.isolation()));
-  RETURN_IF_ERROR(for_reader(until.status()));
-  RETURN_IF_ERROR(context.fallback->CheckStart(partition, *from));
-  PartitionReader reader(std::move(partition), *from, *until, source,
-                         IsolationOf(add.isolation()));
+  if (until.download() != nullptr) return until.status();
+  RETURN_IF_ERROR(for_reader(until.WithoutWaiting().status()));
+  RETURN_IF_ERROR(context.fallback->CheckStart(partition, from.value()));
+  PartitionReader reader(std::move(partition), from.value(), until.value(),
+                         source, IsolationOf(add.isolation()));
   if (add.client_checks()) reader.SkipChecksums();
   reader.UseCache();
   return std::make_unique<FetchSession>(add.session(), std::move(reader));

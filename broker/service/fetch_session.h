@@ -39,7 +39,7 @@ absl::Status CheckNotTruncated(const Partition& partition,
 
 class FetchSession {
  public:
-  static absl::StatusOr<std::unique_ptr<FetchSession>> Open(
+  static ReadStatusOr<std::unique_ptr<FetchSession>> Open(
       const ServiceContext& context, const access::Caller& caller,
       const v1::AddSession& add);
 

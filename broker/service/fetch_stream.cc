@@ -62,38 +62,45 @@ void FetchStream::OnMessage(const grpc::ByteBuffer& message) {
   auto request = std::make_unique<v1::FetchStreamRequest>();
   const absl::Status read = rpc::ReadMessage(message, request.get());
   OnLoop([read, request = std::move(request)](FetchStream* self) mutable {
-    RepeatWhileDownloading(
-        self->loop_, [self, alive = self->shared_from_this(), read,
-                      request = std::move(request)](bool may_wait) {
-          if (self->over_) return true;
+    RunWithDownloads(
+        self->loop_, kDownloadTimeout,
+        [self, weak = self->weak_from_this(), read,
+         request = std::move(request)](bool may_wait) -> SharedDownload {
+          const std::shared_ptr<RawStream> alive = weak.lock();
+          if (alive == nullptr || self->over_) return nullptr;
           self->silences_ = 0;
-          if (read.ok() && may_wait && self->AwaitsDownload(*request))
-            return false;
+          SharedDownload download =
+              read.ok() && may_wait ? self->DownloadFor(*request) : nullptr;
+          self->awaits_download_ = download != nullptr;
+          if (download != nullptr) return download;
           const absl::Status taken = read.ok() ? self->Take(*request) : read;
           if (!taken.ok()) {
             self->Fail(taken);
-            return true;
+            return nullptr;
           }
           self->Pump();
           self->ReadOn();
-          return true;
+          return nullptr;
         });
   });
 }
 
-bool FetchStream::AwaitsDownload(const v1::FetchStreamRequest& message) const {
-  if (message.change().seek().has_timestamp_ms()) {
+SharedDownload FetchStream::DownloadFor(
+    const v1::FetchStreamRequest& message) const {
+  if (const v1::Position& seek = message.change().seek();
+      seek.has_timestamp_ms()) {
     const auto found = sessions_.find(message.change().session());
-    return found != sessions_.end() &&
-           found->second->reader.partition()->remote().HasRecords() &&
-           IsDownloading(FindTime(*found->second->reader.partition(),
-                                  message.change().seek().timestamp_ms())
-                             .status());
+    if (found == sessions_.end()) return nullptr;
+    const Partition& partition = *found->second->reader.partition();
+    if (!partition.remote().HasRecords()) return nullptr;
+    return ResolvePosition(partition, seek, seek).download();
   }
   const v1::AddSession& add = message.add();
-  return (add.begin().has_timestamp_ms() || add.until().has_timestamp_ms()) &&
-         context_->table->image().remote_store().version() > 0 &&
-         IsDownloading(FetchSession::Open(*context_, caller_, add).status());
+  const bool has_time =
+      add.begin().has_timestamp_ms() || add.until().has_timestamp_ms();
+  if (!has_time || context_->table->image().remote_store().version() == 0)
+    return nullptr;
+  return FetchSession::Open(*context_, caller_, add).download();
 }
 
 void FetchStream::OnRefused(const absl::Status& why) {
@@ -198,7 +205,7 @@ absl::Status FetchStream::TakeAdd(const v1::AddSession& add) {
     return absl::OkStatus();
   }
   absl::StatusOr<std::unique_ptr<FetchSession>> made =
-      FetchSession::Open(*context_, caller_, add);
+      FetchSession::Open(*context_, caller_, add).WithoutWaiting();
   if (!made.ok()) {
     FailSession(add.session(), made.status());
     return absl::OkStatus();
@@ -255,7 +262,8 @@ absl::Status FetchStream::Seek(const v1::Position& position,
   ASSIGN_OR_RETURN(
       const Offset offset,
       ResolvePosition(*session->reader.partition(), position, v1::Position(),
-                      ReadFrom::kLeader, session->reader.isolation()));
+                      ReadFrom::kLeader, session->reader.isolation())
+          .WithoutWaiting());
   RemoveFromQueue(session);
   session->reader.Seek(offset);
   session->paused = false;
@@ -508,7 +516,8 @@ void FetchStream::WriteHeartbeat(absl::Duration interval) {
   if (failed_) return Abort();
   if (over_) return;
   ArmHeartbeat(interval);
-  if (++silences_ > kHeartbeatsMissed) return Fail(SilentFor(interval));
+  if (!awaits_download_ && ++silences_ > kHeartbeatsMissed)
+    return Fail(SilentFor(interval));
   {
     absl::MutexLock lock(&mutex_);
     if (std::exchange(wrote_, false) || HasNextMessage()) return;

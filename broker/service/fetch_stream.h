@@ -60,9 +60,8 @@ class FetchStream final : public RawStream {
 
   // Everything below runs on the loop.
   absl::Status Take(const v1::FetchStreamRequest& message);
-  // Whether the message names a time that is being looked up in the object
-  // store.
-  bool AwaitsDownload(const v1::FetchStreamRequest& message) const;
+  // Returns the download that a time in the message needs, or null.
+  SharedDownload DownloadFor(const v1::FetchStreamRequest& message) const;
   absl::Status TakeOpen(const v1::FetchOpen& open);
   absl::Status TakeAdd(const v1::AddSession& add);
   absl::Status TakeChange(const v1::ChangeSession& change);
@@ -120,6 +119,8 @@ class FetchStream final : public RawStream {
   bool failed_ = false;
   // Intervals without a message from the client.
   int silences_ = 0;
+  // While a message waits for a download, the client's heartbeats are not read.
+  bool awaits_download_ = false;
   int64_t credit_ = 0;
   bool reading_paused_ = false;
   absl::flat_hash_map<uint32_t, std::unique_ptr<FetchSession>> sessions_;

@@ -38,20 +38,18 @@ void LookUpOnReadingLoop(const ServiceContext* context,
                          const access::Caller& caller, Request request,
                          const ResultCallback<Response>& done) {
   const auto attempt = [context, caller, request = std::move(request),
-                        done](bool may_wait) {
+                        done](bool may_wait) -> SharedDownload {
     Response response;
-    const absl::Status status = LookUp(*context, caller, request, &response);
-    for (const auto& each : response.partitions()) {
-      if (may_wait && each.has_error() &&
-          IsDownloading(FromProto(each.error())))
-        return false;
-    }
-    status.ok() ? done(std::move(response)) : done(status);
-    return true;
+    const ReadStatus status = LookUp(*context, caller, request, &response);
+    const bool pending = status.download() != nullptr;
+    if (pending && may_wait) return status.download();
+    status.ok() || pending ? done(std::move(response))
+                           : done(status.WithoutWaiting());
+    return nullptr;
   };
   env::EventLoop* const loop = context->reading->At(context->streams->NewId());
-  const bool taken =
-      loop->Post([loop, attempt] { RepeatWhileDownloading(loop, attempt); });
+  const bool taken = loop->Post(
+      [loop, attempt] { RunWithDownloads(loop, kDownloadTimeout, attempt); });
   if (taken) return;
   done(MakeError(ErrorCode::kOverloaded, "the broker is overloaded",
                  "try again later"));

@@ -23,6 +23,8 @@ struct Place {
   int32_t partition = 0;
   absl::Status error;
   std::optional<PartitionReader> reader;
+  // It is set if the lookup of the position, or the last read, is pending.
+  SharedDownload download;
 };
 
 class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
@@ -59,32 +61,26 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
     topic_ = (*topic)->name;
     for (const v1::PollPartition& asked : request_.partitions())
       OpenPlace(image, **topic, asked);
-    const bool searches = std::any_of(
-        places_.begin(), places_.end(),
-        [](const Place& each) { return IsDownloading(each.error); });
-    if (searches && ++polls_ < kDownloadPollsMax) {
-      places_.clear();
-      timer_ = loop_->After(kDownloadPoll, [self = shared_from_this(), waited] {
-        self->Start(waited);
-      });
-      return;
+    if (const SharedDownload lookup = FirstDownload()) {
+      const absl::Duration now = loop_->clock().Monotonic();
+      lookups_until_ = std::min(lookups_until_, now + kDownloadTimeout);
+      if (now < lookups_until_) {
+        places_.clear();
+        return AwaitDownload(
+            loop_, lookup, lookups_until_ - now,
+            [self = shared_from_this(), waited] { self->Start(waited); });
+      }
     }
     if (ReadAll()) return Answer(absl::OkStatus());
     // Callers take an empty response for the end of the partitions.
     const absl::Duration wait =
-        AwaitsDownload() ? std::max(WaitOf(request_), kDownloadPatience)
-                         : WaitOf(request_);
+        FirstDownload() != nullptr
+            ? std::max(WaitOf(request_), kDownloadPatience)
+            : WaitOf(request_);
     if (wait == absl::ZeroDuration()) return Answer(absl::OkStatus());
-    std::vector<ReadWait::Place> places;
-    places.reserve(places_.size());
-    for (const Place& place : places_)
-      places.emplace_back(place.reader->partition(), place.reader->next());
-    wait_ = ReadWait::Begin(
-        loop_, std::move(places),
-        [self = shared_from_this()] { self->Again(); },
-        IsolationOf(request_.isolation()));
-    until_ = loop_->clock().Monotonic() + wait;
-    timer_ = loop_->After(wait, [self = shared_from_this()] { self->Again(); });
+    timer_ = loop_->After(
+        wait, [self = shared_from_this()] { self->Again(/*may_wait=*/false); });
+    AwaitRecords();
   }
 
   void Answer(const absl::Status& status) {
@@ -99,28 +95,34 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
   }
 
  private:
-  static bool IsInStore(const Place& place) {
-    return place.reader->next() < place.reader->partition()->remote().end;
+  SharedDownload FirstDownload() const {
+    for (const Place& place : places_) {
+      if (place.download != nullptr) return place.download;
+    }
+    return nullptr;
   }
 
-  bool AwaitsDownload() const {
-    return !request_.positions_only() &&
-           std::any_of(places_.begin(), places_.end(), IsInStore);
+  // Waits for new records, and for the downloads of all pending reads.
+  void AwaitRecords() {
+    std::vector<ReadWait::Place> places;
+    places.reserve(places_.size());
+    for (const Place& place : places_)
+      places.emplace_back(place.reader->partition(), place.reader->next());
+    wait_ = ReadWait::Begin(
+        loop_, std::move(places),
+        [self = shared_from_this()] { self->Again(/*may_wait=*/true); },
+        IsolationOf(request_.isolation()));
   }
 
-  void Again() {
+  void Again(bool may_wait) {
     if (done_ == nullptr) return;
     response_.clear_partitions();
-    if (ReadAll() || !AwaitsDownload()) return Answer(absl::OkStatus());
-    // A read may need several downloads, of which only the first one wakes it.
-    if (loop_->clock().Monotonic() < until_) {
-      loop_->Cancel(timer_);
-      timer_ = loop_->After(kDownloadPoll,
-                            [self = shared_from_this()] { self->Again(); });
-      return;
-    }
+    if (ReadAll() || FirstDownload() == nullptr)
+      return Answer(absl::OkStatus());
+    // A read may need the manifest first, and then a block.
+    if (may_wait) return AwaitRecords();
     for (int i = 0; i < response_.partitions_size(); ++i) {
-      if (IsInStore(places_[i]))
+      if (places_[i].download != nullptr)
         *response_.mutable_partitions(i)->mutable_error() =
             ToProto(Downloading());
     }
@@ -138,15 +140,17 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
       place.error = found.status();
       return;
     }
-    const absl::StatusOr<Offset> offset =
+    const ReadStatusOr<Offset> offset =
         ResolvePosition(**found, asked.begin(), asked.begin(),
                         ReadFrom::kLeader, IsolationOf(request_.isolation()));
     if (!offset.ok()) {
-      place.error = context_->fallback->ForReader(*found, offset.status());
+      place.error = context_->fallback->ForReader(
+          *found, offset.WithoutWaiting().status());
+      place.download = offset.download();
       return;
     }
-    place.reader.emplace(*found, *offset, std::nullopt, ReadFrom::kLeader,
-                         IsolationOf(request_.isolation()));
+    place.reader.emplace(*found, offset.value(), std::nullopt,
+                         ReadFrom::kLeader, IsolationOf(request_.isolation()));
   }
 
   // Fills the response. Returns true if there are records or errors.
@@ -206,6 +210,7 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
     ASSIGN_OR_RETURN(const ReadResult read,
                      FillAnswer(request_.lane(), room, context_->buffers,
                                 &*place->reader, part));
+    place->download = read.download;
     if (!read.encoded.empty()) part->mutable_encoded()->append(read.encoded);
     if (part->has_structured() && part->structured().records().empty()) {
       part->clear_payload();
@@ -228,8 +233,7 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
   std::vector<Place> places_;
   std::shared_ptr<ReadWait> wait_;
   env::TimerId timer_ = 0;
-  absl::Duration until_;
-  int polls_ = 0;
+  absl::Duration lookups_until_ = absl::InfiniteDuration();
   int64_t bytes_left_ = 0;
   int64_t records_left_ = 0;
   int64_t read_bytes_ = 0;

@@ -24,15 +24,17 @@ absl::Status CheckPlace(const v1::Position& to) {
 }
 
 void TrimPart(env::EventLoop* loop, const TrimCall::Part& part) {
-  RepeatWhileDownloading(loop, [part](bool may_wait) {
-    const v1::Position& to = part.request().to();
-    if (may_wait && to.has_timestamp_ms() &&
-        IsDownloading(FindTime(*part.partition, to.timestamp_ms()).status()))
-      return false;
-    TrimPartition(part.partition, part.request(), part.entry,
-                  [part](const absl::Status& status) { part.Set(status); });
-    return true;
-  });
+  RunWithDownloads(
+      loop, kDownloadTimeout, [part](bool may_wait) -> SharedDownload {
+        const v1::Position& to = part.request().to();
+        if (may_wait && to.has_timestamp_ms()) {
+          const auto target = ResolvePosition(*part.partition, to, to);
+          if (target.download() != nullptr) return target.download();
+        }
+        TrimPartition(part.partition, part.request(), part.entry,
+                      [part](const absl::Status& status) { part.Set(status); });
+        return nullptr;
+      });
 }
 
 }  // namespace

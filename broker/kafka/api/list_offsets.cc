@@ -34,11 +34,11 @@ bool SearchesLog(const kafka::ListOffsetsRequest::Partition& asked) {
   return asked.timestamp >= 0 || asked.timestamp == kLargestTimestamp;
 }
 
-absl::Status FindListedOffset(const KafkaCall& call,
-                              const std::shared_ptr<Partition>& partition,
-                              const kafka::ListOffsetsRequest::Partition& asked,
-                              Isolation isolation,
-                              kafka::ListOffsetsResponse::Partition* result) {
+ReadStatus FindListedOffset(const KafkaCall& call,
+                            const std::shared_ptr<Partition>& partition,
+                            const kafka::ListOffsetsRequest::Partition& asked,
+                            Isolation isolation,
+                            kafka::ListOffsetsResponse::Partition* result) {
   ASSIGN_OR_RETURN(
       const Partition::Positions now,
       partition->Serve(LeaderEpochOfRequest(asked.current_leader_epoch)));
@@ -92,11 +92,11 @@ std::string_view NameKeyOf(std::string_view name) {
   return name.substr(0, kTopicNameLengthMax + 1);
 }
 
-// Returns false if it `may_wait` for a download, and must be called again.
-bool TryReplyWithOffsets(KafkaCall& call,
-                         const kafka::ListOffsetsRequest& request,
-                         bool may_wait) {
-  bool waits = false;
+// Replies, or returns a download that the reply needs; see ReadAttempt.
+SharedDownload TryReplyWithOffsets(KafkaCall& call,
+                                   const kafka::ListOffsetsRequest& request,
+                                   bool may_wait) {
+  SharedDownload awaited;
   std::map<std::pair<std::string_view, int32_t>, int32_t> mentions;
   for (const auto& topic : request.topics) {
     for (const auto& asked : topic.partitions)
@@ -117,24 +117,24 @@ bool TryReplyWithOffsets(KafkaCall& call,
       } else {
         const auto partition =
             FindKafkaPartition(call, image, topic, asked.partition_index);
-        const absl::Status status =
+        const ReadStatus status =
             partition.ok() ? FindListedOffset(call, *partition, asked,
                                               request.isolation_level != 0
                                                   ? Isolation::kCommitted
                                                   : Isolation::kUncommitted,
                                               &result)
                            : partition.status();
-        if (may_wait && IsDownloading(status)) {
-          waits = true;
+        if (may_wait && status.download() != nullptr) {
+          awaited = status.download();
         } else if (!status.ok()) {
-          result.error_code = call.ErrorOf(status);
+          result.error_code = call.ErrorOf(status.WithoutWaiting());
         }
       }
       response.topics.back().partitions.push_back(result);
     }
   }
-  if (!waits) call.Reply(response);
-  return !waits;
+  if (awaited == nullptr) call.Reply(response);
+  return awaited;
 }
 
 }  // namespace
@@ -146,16 +146,17 @@ void ServeListOffsets(const KafkaCallPtr& call,
         return std::any_of(topic.partitions.begin(), topic.partitions.end(),
                            SearchesLog);
       });
-  if (!searches && TryReplyWithOffsets(*call, request, /*may_wait=*/false))
+  if (!searches) {
+    TryReplyWithOffsets(*call, request, /*may_wait=*/false);
     return;
+  }
   // A connection has only one such request at a time, which limits the tasks.
   call->reading_loop().PostAlways(
       [call, request = std::move(request)]() mutable {
-        RepeatWhileDownloading(
-            &call->reading_loop(),
-            [call, request = std::move(request)](bool may_wait) {
-              return TryReplyWithOffsets(*call, request, may_wait);
-            });
+        RunWithDownloads(&call->reading_loop(), kDownloadTimeout,
+                         [call, request = std::move(request)](bool may_wait) {
+                           return TryReplyWithOffsets(*call, request, may_wait);
+                         });
       });
 }
 

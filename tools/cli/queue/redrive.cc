@@ -278,6 +278,11 @@ class RedriveRun {
         if (planned.ok()) step = *planned;
         return i;
       }
+      // One call may be too short for the downloads of all its records.
+      if (i > 0 && CodeOf(step.status) == ErrorCode::kRemoteUnavailable) {
+        step.status = absl::OkStatus();
+        return i;
+      }
       if (CodeOf(step.status) == ErrorCode::kCorruptRecord) {
         step.status = WithHint(step.status, kSkipHint);
         if (options_.skip) step.kind = Step::Kind::kSkip;
