@@ -1,5 +1,9 @@
 #include "broker/dispatch/dispatch_context.h"
 
+#include <glog/logging.h>
+
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "barnabas/v1/cluster_admin.pb.h"
 #include "proto/types/error.h"
@@ -69,9 +73,33 @@ void DispatchContext::CallCoordinator(const CoordinatorCall& call,
   Call(std::move(envelope), timeout, LoopOf(call.queue()), std::move(done));
 }
 
+int64_t DispatchContext::AdmitRoom(const std::string& queue,
+                                   int64_t held) const {
+  const int64_t unused = limits_.unfinished_max - unfinished_;
+  const int64_t reserve =
+      limits_.unfinished_max * limits_.reserve_percent / 100;
+  const int64_t guaranteed = limits_.unfinished_min - held;
+  if (unused > reserve) return std::max(unused - reserve, guaranteed);
+  const absl::MutexLock lock(&mutex_);
+  const auto partitions = partition_counts_.find(queue);
+  // A partition that has ended has no share.
+  if (partitions == partition_counts_.end()) return 0;
+  const int64_t share =
+      reserve / std::ssize(partition_counts_) / partitions->second;
+  return std::max(std::min(share - held, unused), guaranteed);
+}
+
+void DispatchContext::AddPartitions(const std::string& queue, int64_t change) {
+  const absl::MutexLock lock(&mutex_);
+  const int64_t count = partition_counts_[queue] += change;
+  CHECK_GE(count, 0) << "a partition of a queue ends only once";
+  if (count == 0) partition_counts_.erase(queue);
+}
+
 void DispatchContext::AddUnfinished(int64_t change) {
   if (change == 0) return;
-  unfinished_ += change;
+  const int64_t total = unfinished_ += change;
+  CHECK_GE(total, 0) << "a partition subtracts only records that it has added";
   unfinished_gauge_->Add(static_cast<double>(change));
 }
 
@@ -83,6 +111,11 @@ absl::Status DispatchContext::BeginWait() {
                                 " calls already wait for records of queues at "
                                 "this broker"),
                    "call another broker, or use fewer workers");
+}
+
+void DispatchContext::EndWait() {
+  const int32_t waiting = --waiting_;
+  CHECK_GE(waiting, 0) << "each wait ends only once";
 }
 
 void DispatchContext::SetLetterFault(const std::string& queue,

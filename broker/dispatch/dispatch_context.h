@@ -41,6 +41,12 @@ struct QueueLimits {
   int64_t unfinished_max = 2'000'000;
   // A partition without a call for this time is removed from memory.
   absl::Duration idle_max = absl::Minutes(5);
+  // The last part of `unfinished_max` is divided equally among the queues.
+  int64_t reserve_percent = 15;
+  // Each partition may have this many unfinished records, even above
+  // `unfinished_max`. The stored progress of other queues can exceed that limit
+  // after a failover.
+  int64_t unfinished_min = 200;
 };
 
 internal::v1::QueuePlace PlaceOf(const TopicPartition& partition);
@@ -85,12 +91,16 @@ class DispatchContext {
   void CallCoordinator(const CoordinatorCall& call, absl::Duration timeout,
                        CoordinatorDone done) const;
 
-  // How many records may still become unfinished in this broker.
-  int64_t AdmitRoom() const { return limits_.unfinished_max - unfinished_; }
+  // Returns how many records the broker lets become unfinished in a partition
+  // of
+  // `queue` that has `held` such records. The result may be negative.
+  int64_t AdmitRoom(const std::string& queue, int64_t held) const;
+  // Counts the partitions of `queue` that are in memory.
+  void AddPartitions(const std::string& queue, int64_t change);
   void AddUnfinished(int64_t change);
   // Counts a call that begins to wait, or fails with OVERLOADED.
   absl::Status BeginWait();
-  void EndWait() { --waiting_; }
+  void EndWait();
 
   void CountDeliveries(int64_t count) const { deliveries_->Add(count); }
   void CountExpired(int64_t count) const { expired_->Add(count); }
@@ -118,6 +128,7 @@ class DispatchContext {
   std::atomic<int32_t> waiting_ = 0;
   // No other lock is taken while this one is held.
   mutable absl::Mutex mutex_;
+  std::map<std::string, int64_t> partition_counts_ ABSL_GUARDED_BY(mutex_);
   std::map<std::pair<std::string, TopicPartition>, absl::Status> letter_faults_
       ABSL_GUARDED_BY(mutex_);
 };

@@ -79,7 +79,9 @@ LedPartition::LedPartition(DispatchContext* context, std::string queue,
       progress_({}, context->limits().partition),
       reader_(context, queue_, partition, &progress_,
               std::bind_front(&LedPartition::ResumeAfter, this)),
-      letters_(this) {}
+      letters_(this) {
+  context_->AddPartitions(queue_, 1);
+}
 
 LedPartition::~LedPartition() {
   if (wait_ != nullptr) wait_->Cancel();
@@ -221,6 +223,7 @@ void LedPartition::End(const absl::Status& why) {
   ended_ = LoadsAgain(why);
   ended_at_ = context_->Monotonic();
   context_->AddUnfinished(-std::exchange(counted_, 0));
+  context_->AddPartitions(queue_, -1);
   letters_.Stop();
   loop_->Cancel(timer_);
   if (wait_ != nullptr) std::exchange(wait_, nullptr)->Cancel();
@@ -417,10 +420,14 @@ absl::Status LedPartition::Obstacle() const {
   }
   if (unfinished.size() >= context_->limits().partition.unfinished_max)
     return at_limit(unfinished.size(), " records are unfinished", finish);
-  if (context_->AdmitRoom() <= 0) {
-    return at_limit(context_->limits().unfinished_max,
-                    " records of all queues are unfinished at the leader",
-                    finish);
+  if (reader_.AdmitRoom() <= 0) {
+    return MakeError(ErrorCode::kLimitExceeded,
+                     absl::StrCat(unfinished.size(),
+                                  " records are unfinished, which uses up this "
+                                  "partition's share of the leader's limit of ",
+                                  context_->limits().unfinished_max,
+                                  " records of all queues"),
+                     finish);
   }
   return absl::OkStatus();
 }

@@ -114,7 +114,8 @@ void QueueReader::ReleaseBatches() {
 }
 
 int64_t QueueReader::AdmitRoom() const {
-  return std::min(progress_->AdmitRoom(), context_->AdmitRoom());
+  return std::min(progress_->AdmitRoom(),
+                  context_->AdmitRoom(queue_, progress_->unfinished().size()));
 }
 
 bool QueueReader::MayReadNew() const {

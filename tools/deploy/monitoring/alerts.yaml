@@ -500,7 +500,7 @@ groups:
           severity: ticket
         annotations:
           summary: "The queues of a broker have nearly as many unfinished records as it can keep."
-          description: "Share of the limit of unfinished records: {{ $value | humanizePercentage }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Nothing yet. At the limit, no queue gets new records from the partitions that this broker leads."
+          description: "Share of the limit of unfinished records: {{ $value | humanizePercentage }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Nothing yet. Near the limit, the partitions with many unfinished records deliver no new ones."
           runbook: |-
             1. Find the queue in the panels "Delayed records" and "Leased records". Usually its workers release every record, because a service that they need is down.
             2. With queue.order=key, records that wait for an earlier record of their key count too. `barnabas queue describe QUEUE --records 10` shows the oldest ones.
