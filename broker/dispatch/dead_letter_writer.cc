@@ -191,6 +191,7 @@ absl::StatusOr<v1::Record> DeadLetterWriter::LetterOf(Offset offset) {
 }
 
 void DeadLetterWriter::OnAppended(const absl::Status& status) {
+  CHECK(!batch_.empty()) << "an answer belongs to the present batch of letters";
   if (RefusesContent(status) &&
       (batch_.size() > 1 || batch_[0].first != refused_)) {
     if (batch_.size() > 1) {

@@ -140,6 +140,7 @@ void LedPartition::ChooseStart(bool is_new_partition) {
 }
 
 void LedPartition::FinishLoad() {
+  CHECK(!loaded_) << "the progress is loaded once";
   confirmed_at_ = sent_at_;
   const Done begin = [this](const absl::Status& stored) {
     if (!stored.ok()) return End(stored);
@@ -216,6 +217,7 @@ void LedPartition::WhenLoaded(Done done) {
 }
 
 void LedPartition::End(const absl::Status& why) {
+  CHECK(!why.ok()) << "a partition ends with an error for its callers";
   if (!ended_.ok()) return;
   // A callback may make LedQueue replace this object.
   const std::shared_ptr<LedPartition> self = shared_from_this();
@@ -504,6 +506,8 @@ void LedPartition::Write() {
   const absl::Status leads = partition_->Serve(epoch_).status();
   if (!leads.ok()) return End(leads);
 
+  CHECK(!write_.has_value() && awaiting_write_.empty())
+      << "one write is on its way at a time";
   CoordinatorCall& call = write_.emplace();
   call.set_queue(queue_);
   internal::v1::StoreProgressCall& store = *call.mutable_store();
@@ -535,6 +539,7 @@ void LedPartition::OnWritten(const absl::Status& status) {
     return;
   }
   if (!status.ok()) return End(status);
+  CHECK(write_.has_value()) << "each write is answered once";
   write_.reset();
   confirmed_at_ = sent_at_;
   for (const Done& done : std::exchange(awaiting_write_, {})) done(status);

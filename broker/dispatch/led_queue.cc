@@ -1,5 +1,7 @@
 #include "broker/dispatch/led_queue.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -373,6 +375,7 @@ bool LedQueue::Retry(uint64_t id) {
 }
 
 void LedQueue::Remove(uint64_t id) {
+  CHECK(waiting_.contains(id)) << "a waiting call ends once";
   loop_->Cancel(waiting_.extract(id).mapped().timer);
   context_->EndWait();
 }

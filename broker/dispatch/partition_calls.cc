@@ -290,6 +290,7 @@ void AwaitPartitionCall(LedPartition& waiting, const QueueLeaderCall& call,
 
 void ServePartitionCall(LedPartition& led, const QueueLeaderCall& call,
                         LeaderDone done) {
+  CHECK(led.loaded()) << "calls wait for the progress";
   LeaderAnswer answer;
   RequeuedKeys keys;
   const ReadStatus applied =

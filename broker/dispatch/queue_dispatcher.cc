@@ -1,5 +1,7 @@
 #include "broker/dispatch/queue_dispatcher.h"
 
+#include <glog/logging.h>
+
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -75,7 +77,8 @@ absl::StatusOr<queue::SessionId> QueueDispatcher::OpenSession() {
 
 void QueueDispatcher::CloseSession(const std::string& queue,
                                    queue::SessionId session) {
-  --open_sessions_;
+  const int32_t sessions = --open_sessions_;
+  CHECK_GE(sessions, 0) << "each share session is closed once";
   context_.LoopOf(queue)->PostAlways(
       [this, queue, session] { Use(queue)->CloseSession(session); });
 }

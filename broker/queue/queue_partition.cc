@@ -1,5 +1,7 @@
 #include "broker/queue/queue_partition.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 #include <cstring>
 #include <limits>
@@ -123,6 +125,7 @@ Grant QueuePartition::NewGrant(SessionId session, std::string_view worker_name,
 
 void QueuePartition::Lease(Offset offset, Unfinished record,
                            const Grant& grant) {
+  CHECK(grant.lease != 0) << "a delivery has a lease";
   record.state = State::kLeased;
   record.cause = Cause::kNone;
   ++record.deliveries;
@@ -134,6 +137,8 @@ void QueuePartition::Lease(Offset offset, Unfinished record,
 }
 
 int32_t QueuePartition::Deliver(Offset offset, const Grant& grant) {
+  CHECK(unfinished_.NextReady(offset) == offset)
+      << "only a ready record is delivered";
   const Unfinished record = *unfinished_.Find(offset);
   Lease(offset, record, grant);
   return record.deliveries + 1;
@@ -141,11 +146,15 @@ int32_t QueuePartition::Deliver(Offset offset, const Grant& grant) {
 
 void QueuePartition::DeliverNew(Offset offset, uint64_t key,
                                 const Grant& grant) {
+  CHECK(offset >= end()) << "a new record is not below the end";
+  CHECK(key == 0 || !unfinished_.HasKey(key))
+      << "a record waits for the earlier records of its key";
   Advance(offset.Next());
   Lease(offset, {.key = key}, grant);
 }
 
 void QueuePartition::Admit(Offset offset, uint64_t key) {
+  CHECK(offset >= end()) << "a new record is not below the end";
   Advance(offset.Next());
   unfinished_.Put(offset, {.key = key});
 }
@@ -159,6 +168,8 @@ void QueuePartition::Advance(Offset end) {
 void QueuePartition::GiveUpCorrupt(Offset offset, std::string_view reason) {
   if (offset >= end()) Admit(offset, 0);
   Unfinished record = *unfinished_.Find(offset);
+  CHECK(record.state == State::kWaiting)
+      << "only a waiting record is given up as corrupt";
   record.cause = Cause::kCorrupt;
   if (unfinished_.reasons() < limits_.reasons_max) record.note = NoteOf(reason);
   GiveUp(offset, std::move(record));
@@ -304,7 +315,10 @@ void QueuePartition::Reset(Offset end) {
 }
 
 void QueuePartition::Requeue(Offset offset, uint64_t key) {
+  CHECK(offset < end()) << "all unfinished records are below the end";
   if (unfinished_.Find(offset) != nullptr) {
+    CHECK(unfinished_.dead().contains(offset))
+        << "only a finished or dead record is requeued";
     unfinished_.Erase(offset);
     CountDeadLetter();
   }

@@ -1,5 +1,7 @@
 #include "broker/queue/unfinished_set.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 #include <limits>
 
@@ -115,6 +117,7 @@ void UnfinishedSet::Put(Offset offset, Unfinished record) {
   // Most new records are the last ones of their row.
   Unfinished& entry = row.try_emplace(row.end(), offset)->second;
   if (row.size() == before) {
+    CHECK(entry.key == record.key) << "the key of a record does not change";
     Unindex(offset, entry);
   } else {
     ++size_;
@@ -135,6 +138,7 @@ void UnfinishedSet::Erase(Offset offset) {
   Row& row = rows_[RowOf(offset)];
   changed_.set(RowOf(offset));
   const auto found = row.find(offset);
+  CHECK(found != row.end()) << "only an unfinished record can be finished";
   const uint64_t key = found->second.key;
   Unindex(offset, found->second);
   row.erase(found);
@@ -162,6 +166,7 @@ void UnfinishedSet::Unindex(Offset offset, const Unfinished& record) {
   if (record.state == State::kLeased) --leased_;
   if (record.state == State::kDead) dead_.erase(offset);
   if (HasReason(record)) --reasons_;
+  CHECK(leased_ >= 0 && reasons_ >= 0) << "each record is counted once";
   if (IsDue(record)) ready_.erase(offset);
   if (record.key != 0 && record.state == State::kLeased)
     keys_.erase({record.key, kLeasedKey});
@@ -230,6 +235,7 @@ void UnfinishedSet::TakeChangedRows(const Instant& now, Rows* rows) {
 
 absl::Status UnfinishedSet::Load(const Rows& rows, Offset end,
                                  const Instant& now) {
+  CHECK(size_ == 0) << "progress is loaded into an empty set";
   for (const internal::v1::ProgressRow& row : rows) {
     internal::v1::ProgressRowValue value;
     bool valid = row.index() >= 0 && row.index() < kRows &&

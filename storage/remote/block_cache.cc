@@ -1,5 +1,7 @@
 #include "storage/remote/block_cache.h"
 
+#include <glog/logging.h>
+
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "storage/remote/object_ref.h"
@@ -109,6 +111,7 @@ BlockCache::Held BlockCache::Hold(Entry* entry) {
 void BlockCache::Release(Entry* entry) {
   {
     absl::MutexLock lock(&mutex_);
+    CHECK(entry->holders > 0) << "each holder releases a piece once";
     if (--entry->holders > 0) return;
     entry->place = idle_.insert(idle_.end(), entry);
     idle_bytes_ += entry->Cost();
@@ -117,8 +120,12 @@ void BlockCache::Release(Entry* entry) {
 }
 
 void BlockCache::Erase(Entry* entry) {
+  CHECK(entry->holders == 0 && entry->waiters.empty())
+      << "no reader uses a piece that leaves the cache";
   bytes_ -= entry->Cost();
   if (entry->ahead) ahead_bytes_ -= entry->Cost();
+  CHECK(idle_bytes_ >= 0 && idle_bytes_ <= bytes_ && ahead_bytes_ >= 0)
+      << "each piece is counted once";
   entries_.erase({entry->piece.name, entry->piece.range.position});
 }
 
@@ -198,6 +205,8 @@ void BlockCache::Finish(Entry* entry, absl::StatusOr<std::string> bytes) {
     waiters.swap(entry->waiters);
     waiters_ -= static_cast<int>(waiters.size());
     --downloads_;
+    CHECK(!entry->loaded && downloads_ >= 0 && waiters_ >= 0)
+        << "each download ends once";
     if (bytes.ok()) {
       entry->bytes = *std::move(bytes);
       result = Hold(entry);

@@ -1,5 +1,7 @@
 #include "storage/remote/chunk.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -76,6 +78,7 @@ void ChunkBuilder::CloseBlock() {
 }
 
 ChunkBuilder::Built ChunkBuilder::Finish() && {
+  CHECK(!IsEmpty()) << "a chunk has at least one batch";
   if (bytes_.size() > block_position_) CloseBlock();
   bytes_.append(kChunkMagic).append(index_);
   return {std::move(bytes_), block_position_, end_, newest_ms_};

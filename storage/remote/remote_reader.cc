@@ -1,5 +1,7 @@
 #include "storage/remote/remote_reader.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -194,6 +196,8 @@ void RemoteReader::Read(
   if (!kept.empty()) return answer(kept.mapped().entry, kept.mapped().block);
   const auto read = [=, this](const absl::StatusOr<Located>& located) {
     if (!located.ok()) return done(located.status());
+    CHECK(!located->blocks.empty())
+        << "a valid manifest has a block for each of its offsets";
     const BlockEntry entry = located->blocks.front();
     cache_->Get(BlockPiece(located->chunk, entry),
                 std::bind_front(answer, entry));
