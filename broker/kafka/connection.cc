@@ -439,8 +439,7 @@ void KafkaConnection::Interrupt() {
 
 FetchState& KafkaConnection::fetch_state() {
   if (fetch_state_ == nullptr)
-    fetch_state_ = std::make_shared<FetchState>(&server_->context(), loop_,
-                                                socket_->sends_files());
+    fetch_state_ = std::make_shared<FetchState>(loop_, socket_->sends_files());
   return *fetch_state_;
 }
 

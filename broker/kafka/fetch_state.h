@@ -82,9 +82,8 @@ class FetchState : public std::enable_shared_from_this<FetchState> {
   // A session that would need more memory ends.
   static constexpr int64_t kSessionBytesMax = 128 * kMiB;
 
-  FetchState(const KafkaContext* context, env::EventLoop* loop,
-             bool sends_files)
-      : context_(context), loop_(loop), sends_files_(sends_files) {}
+  FetchState(env::EventLoop* loop, bool sends_files)
+      : loop_(loop), sends_files_(sends_files) {}
 
   // Applies a request. After an error of the session, nothing is fetched.
   kafka::Error Begin(const kafka::FetchRequest& request, bool by_id);
@@ -135,7 +134,6 @@ class FetchState : public std::enable_shared_from_this<FetchState> {
   void Sweep(uint64_t request);
   void MarkChanged(FetchedPartition& fetched);
 
-  const KafkaContext* const context_;
   env::EventLoop* const loop_;
   const bool sends_files_;
   const std::shared_ptr<Inbox> inbox_ = std::make_shared<Inbox>();
