@@ -92,8 +92,7 @@ class DispatchContext {
                        CoordinatorDone done) const;
 
   // Returns how many records the broker lets become unfinished in a partition
-  // of
-  // `queue` that has `held` such records. The result may be negative.
+  // of `queue` that has `held` such records. The result may be negative.
   int64_t AdmitRoom(const std::string& queue, int64_t held) const;
   // Counts the partitions of `queue` that are in memory.
   void AddPartitions(const std::string& queue, int64_t change);

@@ -99,6 +99,7 @@ class SimulatedListener {
   // Runs `work` on the loop of the connections.
   void OnLoop(env::Task work);
 
+  QueueDispatcher& dispatcher() { return dispatcher_; }
   const BufferBudget& budget() const { return budget_; }
   // Whether a handler has passed a request to a controller that cannot be
   // parsed.

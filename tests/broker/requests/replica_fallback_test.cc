@@ -131,8 +131,8 @@ TEST_P(ReplicaFallbackTest, ALookupByTimeFindsDamage) {
   cluster_.FilesOf(1)->FlipBits(absl::StrCat("d/", cluster_.key().ToString(),
                                              "/00000000000000000000.log"),
                                 70, 1);
-  EXPECT_TRUE(
-      IsConfirmedDamage(FindTime(*cluster_.PartitionOn(1), 0).status()));
+  EXPECT_TRUE(IsConfirmedDamage(
+      FindTime(*cluster_.PartitionOn(1), 0).WithoutWaiting().status()));
   cluster_.RunFor(absl::Seconds(10));
   EXPECT_EQ(cluster_.BytesOf(1), intact_);
 }

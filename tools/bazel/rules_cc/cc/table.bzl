@@ -383,6 +383,7 @@ TEST_PROGRAMS = {
     # These tests have the tag "sanitize", so that build compiles no other tests.
     "partition_tests": [
         "tests/broker/coordinator:coordinator_test",
+        "tests/broker/dispatch:dispatch_test",
         "tests/broker/group:group_test",
         "tests/broker/kafka:kafka_test",
         "tests/broker/partition/core:core_test",
@@ -412,6 +413,7 @@ TEST_PROGRAMS = {
         "tests/storage/log:threads_test",
         "tests/storage/model:model_test",
         "tests/storage/offsets:offsets_test",
+        "tests/storage/remote:threads_test",
         "tests/support:support_test",
     ],
     "metadata_tests": [
