@@ -82,10 +82,11 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
 
   // Sends the first query of the leader. A broker does not connect to itself,
   // because it may be unable to reach its own advertised address.
-  template <typename Response, typename Request, typename Remote>
+  template <typename Response, typename Request, typename Result,
+            typename Remote>
   void Ask(BrokerId id, Request request,
-           absl::Status (*local)(const BrokerContext&, const access::Caller&,
-                                 const Request&, Response*),
+           Result (*local)(const BrokerContext&, const access::Caller&,
+                           const Request&, Response*),
            Remote remote) {
     const Leader& leader = leaders_.at(id);
     const auto& [query, partitions] = *leader.queries.begin();
@@ -100,24 +101,29 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
             self->OnResponse(id, *response);
           });
         };
+    const absl::Duration timeout =
+        std::min(kTimeout, deadline_ - context_->clock->Monotonic());
     if (id == context_->self) {
-      context_->reading->At(std::hash<std::string>()(query.topic))
-          ->PostAlways(
-              [context = context_, caller = caller_, local, request, answer] {
-                Response response;
-                const absl::Status status =
-                    local(*context, caller, request, &response);
-                if (!status.ok()) return answer(status);
-                answer(std::move(response));
-              });
-      return;
+      const auto attempt = [context = context_, caller = caller_, local,
+                            request, answer](bool may_wait) -> SharedDownload {
+        Response response;
+        const ReadStatus status = local(*context, caller, request, &response);
+        const bool pending = status.download() != nullptr;
+        if (pending && may_wait) return status.download();
+        status.ok() || pending ? answer(std::move(response))
+                               : answer(status.WithoutWaiting());
+        return nullptr;
+      };
+      env::EventLoop* const loop =
+          context_->reading->At(std::hash<std::string>()(query.topic));
+      return loop->PostAlways([loop, timeout, attempt] {
+        RunWithDownloads(loop, timeout, attempt);
+      });
     }
     const auto stub =
         v1::Consumer::NewStub(context_->groups->channels().Get(leader.route));
     rpc::CallUnary<Response>(
-        {.timeout =
-             std::min(kTimeout, deadline_ - context_->clock->Monotonic())},
-        std::move(request),
+        {.timeout = timeout}, std::move(request),
         [&](grpc::ClientContext* call, auto... arguments) {
           leader.route.AddHeaderTo(call);
           remote(stub->async(), call, arguments...);

@@ -201,6 +201,18 @@ class FaultsTest(SharedCluster):
                 for time in (-2, -4, -5, -6)]
         self.assertEqual([0, 1000, 999, 1000], [each.offset for each in found])
 
+    def test_calls_with_a_time_wait_for_their_download(self):
+        # Each broker leads a partition, so the coordinator also asks itself.
+        self.nodes.cli(f'topic create times -p 3 {EVICTING}')
+        for partition in range(3):
+            self.nodes.cli(f'produce times -p {partition}', feed='1\n')
+        self.nodes.await_eviction('times')
+        for words in ('group seek timed -t times --to @2020-01-01T00:00:00Z',
+                      'topic trim times --to @2021-01-01T00:00:00Z'):
+            self.nodes.cli(f'{words} --yes')
+        self.assertEqual(
+            ['1'] * 3, self.nodes.cli('consume times -g timed -e').split())
+
     def test_a_poll_of_a_hanging_store_is_not_empty(self):
         names = self.objects(self.evicted('hanging'))
         poll = ("""rpc Poll -d '{"topic": {"name": "hanging"}, "partitions": """
