@@ -14,8 +14,8 @@
 
 namespace barnabas::broker {
 
-// Ends the holds of these partitions. Returns false if all holds had ended,
-// so that the logs may have been compacted beyond the cut.
+// Ends the holds of these partitions. Returns false if a hold has not lasted,
+// so that a log may have been compacted beyond the cut.
 using ReleaseRead = std::function<bool(const std::vector<TopicPartition>&)>;
 
 void WriteBundles(RemoteContext* context, const internal::v1::BundleCall& call,

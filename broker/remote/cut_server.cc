@@ -1,5 +1,9 @@
 #include "broker/remote/cut_server.h"
 
+#include <glog/logging.h>
+
+#include <algorithm>
+
 #include "broker/remote/bundle_writer.h"
 #include "metadata/config/effective.h"
 #include "proto/types/internal_topics.h"
@@ -8,9 +12,34 @@ namespace barnabas::broker {
 
 using internal::v1::CutCall;
 
+bool CutServer::Hold::WasCopiedAgain() const {
+  const auto log = partition->Log();
+  return log.ok() && (*log)->facts().tombstone_floor > tombstone_floor_max;
+}
+
+void CutServer::Hold::End() const {
+  CHECK(partition->tier().compaction_limit() == compaction_limit)
+      << "O6: the limit of compaction lasts as long as its hold";
+  partition->tier().LimitCompaction();
+}
+
+bool CutServer::TryHold(const std::shared_ptr<Partition>& partition) {
+  if (holds_.contains(partition->key())) return true;
+  const auto log = partition->Log();
+  if (!log.ok()) return false;
+  const Offset limit = (*log)->StableEnd(partition->high_watermark()).end;
+  partition->tier().LimitCompaction(limit);
+  holds_[partition->key()] = {
+      .partition = partition,
+      .needed = partition->remote().end,
+      .compaction_limit = limit,
+      .tombstone_floor_max = std::max((*log)->facts().tombstone_floor,
+                                      partition->high_watermark())};
+  return true;
+}
+
 void CutServer::Release() {
-  for (const auto& [key, hold] : std::exchange(holds_, {}))
-    hold.partition->tier().LimitCompaction();
+  for (const auto& [key, hold] : std::exchange(holds_, {})) hold.End();
   attempt_ = 0;
 }
 
@@ -45,10 +74,10 @@ RemoteAnswer CutServer::Report(const CutCall& call) {
         (call.step() == CutCall::STEP_RECORDS &&
          FindInternalTopic(partition->topic()) != nullptr))
       continue;
-    // The limit comes first, so that no compaction has passed the reported end.
-    if (call.step() != CutCall::STEP_RESUME &&
-        holds_.emplace(key, Hold{partition, partition->remote().end}).second)
-      partition->tier().LimitCompaction(partition->high_watermark());
+    // The partition runs on another thread. Its end is read after the hold has
+    // begun, so the cut has each marker that the limit or a running compaction
+    // relies on.
+    if (call.step() != CutCall::STEP_RESUME && !TryHold(partition)) continue;
     const auto now = partition->Serve(std::nullopt);
     if (!now.ok() || !now->end_known) continue;
     // With too few in-sync replicas, it may not know what earlier leaders have
@@ -93,23 +122,26 @@ void CutServer::Serve(const internal::v1::BundleCall& call,
   std::set<TopicPartition> needed;
   for (const archive::Cut& cut : call.partitions()) {
     const auto hold = holds_.find(archive::KeyOf(cut));
-    if (!is_held() || hold == holds_.end() ||
+    if (!is_held() || hold == holds_.end() || hold->second.WasCopiedAgain() ||
         hold->second.partition != context_->table->Find(hold->first))
       return reply(NotYet("it no longer holds the records of the cut"));
     hold->second.needed = Offset(cut.remote().end());
     needed.insert(hold->first);
   }
   std::erase_if(holds_, [&](const auto& hold) {
-    if (!needed.contains(hold.first))
-      hold.second.partition->tier().LimitCompaction();
+    if (!needed.contains(hold.first)) hold.second.End();
     return !needed.contains(hold.first);
   });
   until_ = absl::InfiniteDuration();
   const auto release = [=, this](const std::vector<TopicPartition>& read) {
     if (!is_held()) return false;
     for (const TopicPartition& key : read) {
-      if (const auto hold = holds_.extract(key))
-        hold.mapped().partition->tier().LimitCompaction();
+      // A late call can make this attempt the present one again, after another
+      // keeper's attempt has ended its holds.
+      const auto hold = holds_.extract(key);
+      if (hold.empty()) return false;
+      hold.mapped().End();
+      if (hold.mapped().WasCopiedAgain()) return false;
     }
     return true;
   };

@@ -1,9 +1,10 @@
 // CutServer: the part that each broker has in a point.
 //
 // It reports the positions of the partitions that the broker leads, and then
-// *holds* them: their records up to the cut are neither evicted nor compacted
-// against later ones, until the bundles are written. It runs on the loop of the
-// context.
+// *holds* them until the bundles are written. A held log evicts no record of
+// the cut. Its compaction stops at the last stable offset of the cut, because a
+// restore may abort the transactions that are open there. A hold continues if
+// the broker becomes a follower. The server runs on the loop of the context.
 #ifndef BARNABAS_BROKER_REMOTE_CUT_SERVER_H_
 #define BARNABAS_BROKER_REMOTE_CUT_SERVER_H_
 
@@ -31,11 +32,21 @@ class CutServer {
 
  private:
   struct Hold {
+    // Returns true if the log was replaced by a copy of a new leader's log,
+    // whose compaction the hold has not limited.
+    bool WasCopiedAgain() const;
+    void End() const;
+
     std::shared_ptr<Partition> partition;
     Offset needed;
+    Offset compaction_limit;
+    // The log's own compaction cannot raise its tombstone floor above this.
+    Offset tombstone_floor_max;
   };
 
   RemoteAnswer Report(const internal::v1::CutCall& call);
+  // Returns true if the partition is held now, and false without an open log.
+  bool TryHold(const std::shared_ptr<Partition>& partition);
   void Release();
 
   RemoteContext* const context_;
