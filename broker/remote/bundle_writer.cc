@@ -1,5 +1,7 @@
 #include "broker/remote/bundle_writer.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -54,6 +56,7 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
   }
 
   void Reply() {
+    CHECK(bytes_.empty()) << "O5: all pieces of the answer are uploaded";
     auto& cuts = *answer_.mutable_partitions();
     cuts.erase(std::remove_if(
                    cuts.begin(), cuts.end(),
@@ -123,6 +126,8 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
 
   // Returns the partitions that it has finished.
   std::vector<TopicPartition> Fill() {
+    CHECK_LT(done_, parts_.size()) << "a bundle begins with an unread part";
+    CHECK(bytes_.empty()) << "one bundle is in memory at a time";
     std::vector<TopicPartition> read;
     const TopicId owner = parts_[done_].owner;
     while (done_ < parts_.size() && parts_[done_].owner == owner &&

@@ -1,5 +1,7 @@
 #include "broker/remote/log_restore.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -77,6 +79,8 @@ void LogRestore::LoadSource(const std::string& name) {
 }
 
 void LogRestore::Continue(const std::shared_ptr<Partition>& partition) {
+  CHECK(running_.contains(partition->key()) && running_.size() <= kLogsAtOnce)
+      << "each log that is being completed has one of the slots";
   const auto log = partition->Log();
   if (!log.ok() || !partition->IsIncomplete())
     return End(*partition, log.status());
@@ -126,7 +130,8 @@ void LogRestore::Run(const std::shared_ptr<Partition>& partition,
 }
 
 void LogRestore::End(const Partition& partition, const absl::Status& status) {
-  running_.erase(partition.key());
+  const size_t ended = running_.erase(partition.key());
+  CHECK_EQ(ended, 1) << "each log gives its slot back once";
   if (status.ok()) return on_free_();
   context_->Note(
       kRestoreProblem,

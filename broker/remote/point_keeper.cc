@@ -326,6 +326,8 @@ void PointKeeper::UploadBundles() {
 void PointKeeper::Write() {
   Attempt& attempt = *attempt_;
   archive::Point& point = attempt.point;
+  CHECK_EQ(attempt.cuts.size(), point.partitions_size())
+      << "a point has one cut for each partition";
   point.set_format(1);
   if (!archive::IsValid(point)) return End(MalformedPeerMessage());
   for (const Cut& cut : point.partitions()) {
@@ -335,6 +337,8 @@ void PointKeeper::Write() {
                       " are far behind");
   }
   archive::DropUnusedBundles(&point);
+  CHECK(archive::IsValid(point))
+      << "O5: a point keeps the bundles of its pieces";
   point.set_base_version(attempt.before.version().value());
   point.set_image(image::SnapshotBytes(attempt.after));
   std::string bytes = point.SerializeAsString();
@@ -365,6 +369,7 @@ void PointKeeper::Write() {
 }
 
 void PointKeeper::End(const absl::Status& status) {
+  CHECK(attempt_ != nullptr) << "each attempt ends once";
   const std::unique_ptr<Attempt> attempt = std::move(attempt_);
   ended_ = context_->Now();
   failures_ = status.ok() ? 0 : failures_ + 1;
