@@ -708,13 +708,13 @@ void BrokerNode::Produce(const TopicPartition& key,
       });
 }
 
-void BrokerNode::Compact(const TopicPartition& key) {
+void BrokerNode::Compact(const TopicPartition& key, bool rolls) {
   const std::shared_ptr<broker::Partition> partition = Find(key);
   // The Compactor, too, never has two runs for one log.
   if (partition == nullptr || !life_->compacting.insert(key).second) return;
   broker::CompactionRun::Options options;
   // Followers compact only their closed segments.
-  options.everything = partition->Serve(std::nullopt).ok();
+  options.everything = rolls && partition->Serve(std::nullopt).ok();
   options.memory_bytes_max = 1 << 20;
   options.bytes_per_second = 1 << 30;
   options.secret = {1, 2};

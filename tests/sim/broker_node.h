@@ -150,7 +150,8 @@ class BrokerNode {
   // Passes the batch to its partition. It is always answered while the process
   // runs.
   void Produce(const TopicPartition& key, broker::ProducedBatch batch);
-  void Compact(const TopicPartition& key);
+  // With `rolls`, a leader first closes its active segment.
+  void Compact(const TopicPartition& key, bool rolls = true);
   // Removes the records below `offset`. `done` is called when no replica can
   // bring them back.
   void Trim(const TopicPartition& key, Offset offset,

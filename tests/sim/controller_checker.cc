@@ -158,7 +158,8 @@ void ControllerChecker::CheckRecords(const controller::CommittedStep& step) {
                            " stopped uncleanly and stays in an ISR"));
       }
       const auto& elr = partition->elr;
-      if (!partition->synced &&
+      // After a restore, the election compares the logs of all replicas.
+      if (!partition->synced && !partition->unproven &&
           std::find(elr.begin(), elr.end(), broker) != elr.end()) {
         Break(absl::StrCat("C3: broker ", broker.value(),
                            " may have lost records and stays eligible"));

@@ -10,6 +10,7 @@
 #include "proto/types/offsets_topic.h"
 #include "tests/sim/group_workload.h"
 #include "tests/sim/queue_workload.h"
+#include "tests/sim/restore_check.h"
 #include "tests/sim/tiered_workload.h"
 #include "tests/sim/transaction_workload.h"
 
@@ -299,7 +300,7 @@ bool ReplicatedCluster::RunUntil(const std::function<bool()>& done,
         for (const auto& controller : controllers_) controller->Look();
         for (const auto& broker : brokers_) broker->Look();
         checker_.OnTask();
-        if (tiered_ != nullptr) tiered_->checker().OnTask();
+        if (tiered_ != nullptr) tiered_->OnTask();
         if (groups_ != nullptr) groups_->checker().OnTask();
         if (queues_ != nullptr) queues_->checker().OnTask();
         return !controller_checker_.broken().empty() || done();
@@ -640,6 +641,8 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
                           .full_disks = faults.counts().full_disks > 0});
   }
   outcome_.broken = controller_checker_.broken();
+  if (outcome_.broken.empty() && tiered_ != nullptr && Draw(2) == 0)
+    outcome_.broken = CheckRestores(tiered_->checker(), scheduler_.Draw());
   if (outcome_.broken.empty() && tiered_ != nullptr && !has_wrong_state_ &&
       Draw(4) == 0) {
     outcome_.broken = tiered_->LoseAllReplicas([this](const auto& request) {

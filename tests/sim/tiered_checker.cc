@@ -45,9 +45,37 @@ void TieredChecker::OnTask() {
 std::string_view TieredChecker::Load(const std::string& name, Names* names) {
   names->insert(name);
   const auto found = objects_.find(name);
-  if (found != objects_.end()) return found->second;
+  if (found != objects_.end()) return loaded_[name] = found->second;
   deps_.violations->Break("O5: the store lacks " + name);
   return {};
+}
+
+std::map<std::string, std::string> TieredChecker::StoreWith(
+    const CheckedPoint& point) const {
+  std::map<std::string, std::string> objects = objects_;
+  std::erase_if(objects, [&](const auto& each) {
+    return each.first.starts_with("floors/") &&
+           archive::StampOf(each.first) > point.name.version;
+  });
+  for (const std::string& name : point.names)
+    objects.try_emplace(name, loaded_.at(name));
+  return objects;
+}
+
+std::set<Offset> TieredChecker::OpenAt(const TopicPartition& key,
+                                       Offset end) const {
+  std::map<ProducerId, Offset> open;
+  for (const auto& [next, batch] : BatchesOf(key)) {
+    if (next > end) break;
+    if (batch.header.IsMarker()) {
+      open.erase(batch.header.producer_id);
+    } else if (batch.header.InTransaction()) {
+      open.emplace(batch.header.producer_id, batch.header.base_offset);
+    }
+  }
+  std::set<Offset> offsets;
+  for (const auto& [producer, first] : open) offsets.insert(first);
+  return offsets;
 }
 
 Offset TieredChecker::Compare(const char* invariant, const TopicPartition& key,
@@ -96,6 +124,10 @@ TieredChecker::Names TieredChecker::CheckManifest(
     Break("O2", key, "the manifest lacks offset " + next.ToString());
   if (Offset(record.start()) > deps_.replicas->TrimRequested(key))
     Break("O1", key, "the manifest drops records without a trim");
+  for (const Offset first : OpenAt(key, Offset(INT64_MAX))) {
+    if (Offset(record.start()) <= first && first < next)
+      Break("O2", key, "the manifest has records of an open transaction");
+  }
   ++counts_[manifest.pages.empty() ? "manifests" : "manifests with pages"];
   return names;
 }
@@ -157,7 +189,8 @@ void TieredChecker::CheckKeys(const archive::Cut& cut, std::string_view bytes) {
     std::map<std::string, Offset> all;
     std::map<std::string, Offset> kept;
     ForEachRecord(batch, [&](const record::RecordView& record) {
-      const std::string name(record.key.value_or(""));
+      if (!record.key.has_value()) return;
+      const std::string name(*record.key);
       all[name] = record.value.has_value() ? record.offset : kNoOffset;
       if (present.contains(record.offset)) kept[name] = all[name];
     });
@@ -185,12 +218,14 @@ void TieredChecker::CheckOrder(const archive::Point& point) {
   };
   for (const archive::Cut& cut : point.partitions()) {
     const TopicPartition key = archive::KeyOf(cut);
+    if (!tracked_.contains(key)) continue;
     const auto [last, next] = bounds(cut);
     if (next < versions_.lower_bound(point.base_version())->second)
       return Break("O6", key,
                    "a point lacks a batch from before its beginning");
     const std::string& own = image_.FindTopic(key.topic)->name;
     for (const archive::Cut& other : point.partitions()) {
+      if (!tracked_.contains(archive::KeyOf(other))) continue;
       const std::string& name =
           image_.FindTopic(archive::KeyOf(other).topic)->name;
       if (name == own || own == kTransactionsTopic ||
@@ -209,6 +244,7 @@ void TieredChecker::CheckOrder(const archive::Point& point) {
 
 void TieredChecker::CheckPoint(const archive::PointName& name,
                                CheckedPoint& checked) {
+  checked.name = name;
   CHECK(checked.point.ParseFromString(
       std::string(Load(name.ToString(), &checked.names))));
   ++counts_[name.complete ? "complete points" : "partial points"];
@@ -222,6 +258,7 @@ void TieredChecker::CheckPoint(const archive::PointName& name,
       if (!bundle.empty())
         bytes += bundle.substr(piece.position(), piece.size());
     }
+    if (!tracked_.contains(key)) continue;
     const bool complete =
         name.complete || cut.coverage() == archive::Cut::COVERAGE_COMPLETE;
     if (deps_.replicas->Find(key).compacted) {
@@ -242,7 +279,6 @@ void TieredChecker::CheckPoint(const archive::PointName& name,
 void TieredChecker::CheckStore() {
   const archive::Catalog catalog = ReadCatalog();
   const int64_t floor = floor_at_claim_.value_or(catalog.floor);
-  points_.erase(points_.begin(), points_.lower_bound(floor));
   for (const archive::PointName& name : catalog.points) {
     if (name.version == floor && std::exchange(floor_, floor) != floor) {
       ++counts_["sweeps"];
@@ -262,7 +298,9 @@ void TieredChecker::CheckStore() {
         deps_.violations->Break("O5: a sweep has deleted " + name);
     }
   };
-  for (const auto& [version, checked] : points_) require(checked.names);
+  for (const auto& [version, checked] : points_) {
+    if (version >= floor) require(checked.names);
+  }
   for (const auto& [key, tracked] : tracked_) require(tracked.names);
 }
 
@@ -273,7 +311,7 @@ void TieredChecker::CheckProducers(const broker::Partition& replica,
   for (auto each = batches.upper_bound(from);
        each != batches.end() && each->first <= log->facts().log_start; ++each) {
     const record::BatchHeader& header = each->second.header;
-    if (header.base_offset >= from &&
+    if (header.base_offset >= from && header.producer_id != kNoProducer &&
         log->FindEntry(header.producer_id) == nullptr)
       return Break("O3", replica.key(),
                    "a replica does not know the producer of an evicted batch");
@@ -338,7 +376,8 @@ std::string TieredChecker::FindBacklog(bool sweeps) const {
   for (const archive::Cut& cut :
        points_.at(newest->version).point.partitions()) {
     const TopicPartition key = archive::KeyOf(cut);
-    if (Offset(cut.end()) < deps_.replicas->CommittedEnd(key))
+    if (tracked_.contains(key) &&
+        Offset(cut.end()) < deps_.replicas->CommittedEnd(key))
       return "the newest point lacks records of " +
              deps_.replicas->Find(key).name;
     stamps[cut.topic_id()] = cut.remote().version();

@@ -3,7 +3,8 @@
 //
 // It reads the objects directly. It checks a point by the order of commits: a
 // state of a transaction or an offset of a group can only depend on batches
-// that were committed before it.
+// that were committed before it. It ignores the partitions that Deps does not
+// list.
 
 #ifndef BARNABAS_TESTS_SIM_TIERED_CHECKER_H_
 #define BARNABAS_TESTS_SIM_TIERED_CHECKER_H_
@@ -34,6 +35,21 @@ class TieredChecker {
     ControllerChecker* violations;
   };
 
+  struct Batch {
+    record::BatchHeader header;
+    std::string bytes;
+    // The number of the task that has committed it.
+    int64_t task = 0;
+  };
+  // By the end offset.
+  using Batches = std::map<Offset, Batch>;
+  using Names = std::set<std::string>;
+  struct CheckedPoint {
+    archive::PointName name;
+    archive::Point point;
+    Names names;
+  };
+
   TieredChecker(const Deps& deps, const object::SimStore* store)
       : deps_(deps), objects_(store->objects) {}
 
@@ -56,25 +72,24 @@ class TieredChecker {
   archive::Catalog ReadCatalog() const;
   std::map<std::string, int64_t>& counts() { return counts_; }
 
+  const Deps& deps() const { return deps_; }
+  // All committed batches of a partition, as they were before any compaction.
+  const Batches& BatchesOf(const TopicPartition& key) const {
+    return tracked_.at(key).batches;
+  }
+  // Returns the first offsets of the transactions that are open at `end`.
+  std::set<Offset> OpenAt(const TopicPartition& key, Offset end) const;
+  // All points of the run by their versions, including the deleted ones.
+  const std::map<int64_t, CheckedPoint>& points() const { return points_; }
+  // Returns the objects of the store as if no sweep had passed `point`.
+  std::map<std::string, std::string> StoreWith(const CheckedPoint& point) const;
+
  private:
-  struct Batch {
-    record::BatchHeader header;
-    std::string bytes;
-    // The number of the task that has committed it.
-    int64_t task = 0;
-  };
-  // By the end offset.
-  using Batches = std::map<Offset, Batch>;
-  using Names = std::set<std::string>;
   struct Tracked {
     CommittedLog log;
     Batches batches = {};
     // The objects of the committed manifest.
     Names names = {};
-  };
-  struct CheckedPoint {
-    archive::Point point;
-    Names names;
   };
 
   void Break(const char* invariant, const TopicPartition& key,
@@ -103,6 +118,8 @@ class TieredChecker {
   // By their references and by their versions.
   std::map<std::string, Names> manifests_;
   std::map<int64_t, CheckedPoint> points_;
+  // The objects of all manifests and points, including the deleted ones.
+  std::map<std::string, std::string> loaded_;
   int64_t floor_ = 0;
   std::optional<int64_t> floor_at_claim_;
   std::map<std::string, int64_t> counts_;

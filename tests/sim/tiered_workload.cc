@@ -12,6 +12,7 @@ TieredWorkload::TieredWorkload(const TieredChecker::Deps& deps,
       decisions_(*decisions),
       seed_(seed),
       moves_clock_(!has_wrong_state && seed % 3 == 0),
+      has_wrong_leader_(!has_wrong_state && !moves_clock_),
       store_(deps.loop, seed) {
   store_.late_ms_max = 3000;
   if (seed % 7 != 0) return;
@@ -30,7 +31,8 @@ TieredWorkload::TieredWorkload(const TieredChecker::Deps& deps,
 bool TieredWorkload::HasAll(const std::map<std::string, int64_t>& counts) {
   for (const char* name :
        {"manifests with pages", "complete points", "partial points", "sweeps",
-        "claims", "evicted reads", "failed reads"}) {
+        "claims", "evicted reads", "failed reads", "restores",
+        "wrong uploads"}) {
     if (!counts.contains(name)) return false;
   }
   return true;
@@ -54,7 +56,13 @@ v1::AlterConfigRequest TieredWorkload::Settings() const {
   return request;
 }
 
+void TieredWorkload::OnTask() {
+  checker_.OnTask();
+  faults_.OnTask();
+}
+
 void TieredWorkload::Step() {
+  faults_.Step(has_wrong_leader_);
   // In some runs, it is away from the first eviction until all replicas are
   // repaired.
   if (seed_ % 11 < 2) {
@@ -85,6 +93,7 @@ void TieredWorkload::Step() {
 }
 
 void TieredWorkload::Heal() {
+  faults_.Heal();
   store_.away = false;
   store_.fault_percent = 0;
   if (deps_.brokers->front()->up())

@@ -14,6 +14,7 @@
 #include "barnabas/v1/config_admin.pb.h"
 #include "tests/sim/decisions.h"
 #include "tests/sim/tiered_checker.h"
+#include "tests/sim/tiered_faults.h"
 
 namespace barnabas::sim {
 
@@ -27,6 +28,7 @@ class TieredWorkload {
 
   // Enables tiering for all topics.
   v1::AlterConfigRequest Settings() const;
+  void OnTask();
   void Step();
   void Heal();
   // Call it repeatedly after Heal. Returns what is still missing, or an empty
@@ -47,8 +49,10 @@ class TieredWorkload {
   const uint64_t seed_;
   // Only one node is wrong at a time.
   const bool moves_clock_;
+  const bool has_wrong_leader_;
   object::SimStore store_;
   TieredChecker checker_{deps_, &store_};
+  TieredFaults faults_{&checker_, &store_, &decisions_};
 };
 
 }  // namespace barnabas::sim
