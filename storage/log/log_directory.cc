@@ -104,7 +104,7 @@ class DiskLogDirectory final : public LogDirectory {
         identity_(std::move(identity)),
         lock_(std::move(lock)),
         log_files_({options_.files, options_.clock, options_.path}),
-        spare_(options_.files, options_.path),
+        spare_(options_.files, options_.path, options_.spare_bytes),
         replay_(options_.files, options_.clock, options_.path),
         journal_({options_.files, options_.clock, options_.path, options_.seed,
                   options_.journal_shape}) {}

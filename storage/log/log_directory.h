@@ -38,6 +38,7 @@
 #include "storage/log/journal.h"
 #include "storage/log/log_config.h"
 #include "storage/log/partition_log.h"
+#include "storage/log/spare_space.h"
 
 namespace barnabas::log {
 
@@ -58,6 +59,8 @@ class LogDirectory {
     std::vector<std::string> owner_files = {};
     // By default it depends on the size of the disk.
     std::optional<JournalShape> journal_shape = std::nullopt;
+    // The size of the spare space. Simulations with small disks lower it.
+    int64_t spare_bytes = SpareSpace::kBytes;
   };
 
   // If the directory has a journal, it is replayed and started.

@@ -10,8 +10,9 @@
 
 namespace barnabas::log {
 
-SpareSpace::SpareSpace(env::FileSystem* files, const std::string& directory)
-    : files_(files), path_(JoinPath(directory, kFileName)) {}
+SpareSpace::SpareSpace(env::FileSystem* files, const std::string& directory,
+                       int64_t bytes)
+    : files_(files), path_(JoinPath(directory, kFileName)), bytes_(bytes) {}
 
 absl::Status SpareSpace::Run(absl::FunctionRef<absl::Status()> frees_space) {
   const absl::Status status = frees_space();
@@ -30,19 +31,19 @@ absl::Status SpareSpace::Fill(env::OpenMode mode) {
                    files_->Open(path_, mode));
   ASSIGN_OR_RETURN(const int64_t size, file->Size());
   // A copy may have the size without the blocks.
-  if (size >= kBytes && started_) return absl::OkStatus();
+  if (size >= bytes_ && started_) return absl::OkStatus();
   // On a file system without reservations, the contents hold the blocks.
-  absl::Status reserved = file->Allocate(kBytes);
+  absl::Status reserved = file->Allocate(bytes_);
   if (CodeOf(reserved) == ErrorCode::kDiskFull) return reserved;
-  if (size >= kBytes) return absl::OkStatus();
+  if (size >= bytes_) return absl::OkStatus();
   // Programs that copy files leave out blocks of zeros.
-  const std::string contents(kBytes - size, 's');
+  const std::string contents(bytes_ - size, 's');
   const std::string_view parts[] = {contents};
   return file->WriteAt(size, parts);
 }
 
 void SpareSpace::Keep(int64_t free_bytes) {
-  const bool has_room = free_bytes >= kFreeBytesMin;
+  const bool has_room = free_bytes >= kFreeBytesMin / bytes_ * bytes_;
   absl::Status status;
   if (has_room) {
     status = Fill(env::OpenMode::kCreate);

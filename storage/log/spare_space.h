@@ -37,7 +37,9 @@ class SpareSpace {
   // deleted in turns.
   static constexpr int64_t kFreeBytesMin = 4 * kBytes;
 
-  SpareSpace(env::FileSystem* files, const std::string& directory);
+  // With another size than kBytes, kFreeBytesMin changes in proportion.
+  SpareSpace(env::FileSystem* files, const std::string& directory,
+             int64_t bytes = kBytes);
 
   absl::Status Run(absl::FunctionRef<absl::Status()> frees_space);
   // Creates the file if it is missing or short and `free_bytes` suffice. Pass 0
@@ -58,6 +60,7 @@ class SpareSpace {
   bool started_ = false;
   bool failing_ = false;
   std::atomic<bool> full_ = false;
+  const int64_t bytes_;
 };
 
 }  // namespace barnabas::log
