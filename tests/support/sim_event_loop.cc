@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "storage/env/task_group.h"
+
 namespace barnabas::support {
 
 SimEventLoop::SimEventLoop(SimScheduler* scheduler, int32_t tasks_max)
@@ -26,6 +28,22 @@ bool SimEventLoop::Post(env::Task task) {
 
 void SimEventLoop::PostAlways(env::Task task) {
   if (!stopped_) queue_.push_back(std::move(task));
+}
+
+bool SimEventLoop::RunNow(env::Task& task) {
+  if (!runs_now_ || running_ || paused_ || stopped_ || !queue_.empty() ||
+      scheduler_->current() == nullptr || scheduler_->Draw() % 4 == 0)
+    return false;
+  ++tasks_;
+  ++nested_tasks_;
+  running_ = true;
+  scheduler_->RunNested(this, [&task] {
+    // ThreadEventLoop also gives the task a group of its own.
+    const env::TaskGroup group;
+    std::exchange(task, nullptr)();
+  });
+  running_ = false;
+  return true;
 }
 
 env::TimerId SimEventLoop::After(absl::Duration delay, env::Task task) {
@@ -64,7 +82,12 @@ void SimEventLoop::RunOne(absl::Duration now, uint64_t choice) {
     task = std::move(queue_.front());
     queue_.pop_front();
   }
-  task();
+  ++tasks_;
+  // The task of a unit test may destroy its loop.
+  if (!runs_now_) return task();
+  running_ = true;
+  std::exchange(task, nullptr)();
+  running_ = false;
 }
 
 SimWorkerPool::SimWorkerPool(SimScheduler* scheduler, const Options& options)

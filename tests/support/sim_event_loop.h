@@ -29,6 +29,7 @@ class SimEventLoop final : public env::EventLoop, public SimActor {
 
   bool Post(env::Task task) override;
   void PostAlways(env::Task task) override;
+  bool RunNow(env::Task& task) override;
   env::TimerId After(absl::Duration delay, env::Task task) override;
   void Cancel(env::TimerId timer) override;
   bool IsOnLoop() const override { return scheduler_->current() == this; }
@@ -36,6 +37,13 @@ class SimEventLoop final : public env::EventLoop, public SimActor {
   // Gives the loop another wall time. The monotonic time of `clock` must be
   // that of the scheduler.
   void SetClock(const env::Clock* clock) { clock_ = clock; }
+
+  // Lets the seed decide whether RunNow accepts a task while the loop is idle.
+  // Otherwise it always declines.
+  void PermitRunNow() { runs_now_ = true; }
+  // The number of tasks that have run, and of those that RunNow has accepted.
+  int64_t tasks() const { return tasks_; }
+  int64_t nested_tasks() const { return nested_tasks_; }
 
   // A paused loop accepts tasks but runs none, like a process after SIGSTOP.
   void SetPaused(bool paused) { paused_ = paused; }
@@ -55,6 +63,11 @@ class SimEventLoop final : public env::EventLoop, public SimActor {
   env::TimerQueue timers_;
   bool paused_ = false;
   bool stopped_ = false;
+  bool runs_now_ = false;
+  // True during a task, also while that task runs one of another loop.
+  bool running_ = false;
+  int64_t tasks_ = 0;
+  int64_t nested_tasks_ = 0;
 };
 
 class SimWorkerPool final : public env::WorkerPool, public SimActor {

@@ -3,6 +3,7 @@
 #include <glog/logging.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace barnabas::support {
 
@@ -24,6 +25,13 @@ bool SimScheduler::RunOne() {
   chosen->RunOne(now, Draw());
   current_ = nullptr;
   return true;
+}
+
+void SimScheduler::RunNested(const SimActor* actor,
+                             absl::FunctionRef<void()> task) {
+  const SimActor* const outer = std::exchange(current_, actor);
+  task();
+  current_ = outer;
 }
 
 void SimScheduler::RunReady() {

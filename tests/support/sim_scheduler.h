@@ -51,6 +51,8 @@ class SimScheduler {
 
   // Runs one ready task. Returns false if there is none.
   bool RunOne();
+  // Runs `task` as a task of `actor`, within the running task.
+  void RunNested(const SimActor* actor, absl::FunctionRef<void()> task);
   // Runs until no task is ready, without advancing the time.
   void RunReady();
   // Advances the time by `time` and runs all tasks that become ready.
