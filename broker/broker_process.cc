@@ -2,7 +2,6 @@
 
 #include <glog/logging.h>
 
-#include <atomic>
 #include <functional>
 #include <list>
 #include <memory>
@@ -15,33 +14,25 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "barnabas/internal/v1/controller.grpc.pb.h"
+#include "barnabas/v1/producer.grpc.pb.h"
 #include "broker/access_plane.h"
+#include "broker/broker_core.h"
 #include "broker/broker_services.h"
 #include "broker/broker_threads.h"
-#include "broker/cluster/controller_choice.h"
-#include "broker/cluster/saved_metadata.h"
 #include "broker/cluster/saved_metadata_service.h"
 #include "broker/data_plane.h"
-#include "broker/group_plane.h"
 #include "broker/kafka_plane.h"
 #include "broker/membership.h"
+#include "broker/node_connections.h"
 #include "broker/node_metrics.h"
 #include "broker/partition/core/sync_probe.h"
 #include "broker/partition/high_watermark_file.h"
 #include "broker/relay/relay.h"
-#include "broker/remote_plane.h"
-#include "broker/replication/follow_call.h"
-#include "broker/replication/isr_reporter.h"
-#include "broker/replication/leader_links.h"
+#include "broker/remote_threads.h"
 #include "broker/replication/peer_sockets.h"
 #include "broker/replication/replication_service.h"
-#include "broker/requests/metadata_notifier.h"
 #include "broker/schema_plane.h"
 #include "broker/service/transactions_service.h"
-#include "client/rpc/byte_stream.h"
-#include "client/rpc/channel_pool.h"
-#include "client/rpc/unary_call.h"
 #include "client/serving/access/guarded_services.h"
 #include "client/serving/access/metrics_filter.h"
 #include "client/serving/health.h"
@@ -63,6 +54,7 @@
 #include "storage/log/log_directory.h"
 #include "storage/log/metadata_file.h"
 #include "storage/offsets/offset_store.h"
+#include "storage/offsets/rocks_offset_store.h"
 
 namespace barnabas::broker {
 namespace {
@@ -74,7 +66,6 @@ constexpr absl::Duration kStreamsPatience = absl::Seconds(5);
 constexpr absl::Duration kCallsPatience = absl::Seconds(2);
 constexpr absl::Duration kLogsPatience = absl::Minutes(1);
 constexpr absl::Duration kControllerPatience = absl::Seconds(2);
-constexpr absl::Duration kProposalTimeout = absl::Seconds(5);
 // The part of the memory for connections that the peer listener gets. The
 // listeners for clients share the rest.
 constexpr double kPeerMemoryShare = 0.125;
@@ -96,12 +87,6 @@ image::BrokerEndpoint Advertised(const std::string& name,
           .port = address.port == 0 ? bound_port : address.port};
 }
 
-// State of this broker that other components read.
-struct PublishedState {
-  rpc::HealthRegistry health;
-  MetadataNotifier metadata;
-};
-
 // A gRPC listener. A gRPC service belongs to one server, so
 // each has its own services.
 struct GrpcServer {
@@ -112,25 +97,6 @@ struct GrpcServer {
   std::unique_ptr<rpc::Listener> listener;
 };
 
-// The connections to other nodes. The partitions refer to them.
-struct NodeConnections {
-  NodeConnections(const v1::BrokerNodeConfig& config,
-                  const std::shared_ptr<rpc::ChannelTls>& tls)
-      : controller_channels("barnabas-broker", tls),
-        peer_channels("barnabas-broker", tls),
-        controllers(ControllerEndpoints(config)) {}
-
-  // Records travel on other connections than metadata.
-  rpc::ChannelPool controller_channels;
-  rpc::ChannelPool peer_channels;
-  ControllerChoice controllers;
-  // The epoch of the last registration, or -1.
-  std::atomic<int64_t> epoch{-1};
-  std::unique_ptr<PeerSockets> sockets;
-  std::unique_ptr<LeaderLinks> leaders;
-  std::unique_ptr<IsrReporter> reporter;
-};
-
 class RunningBroker final : public BrokerProcess {
  public:
   RunningBroker(const v1::BrokerNodeConfig& config, env::LogLevels* levels,
@@ -138,7 +104,6 @@ class RunningBroker final : public BrokerProcess {
       : config_(config),
         levels_(levels),
         security_(std::move(security)),
-        connections_(config, security_->to_peers()),
         loop_lag_(registry_.AddHistogram(
             "barnabas_event_loop_lag_seconds",
             "Time that tasks waited in the queue of an event loop.",
@@ -150,50 +115,27 @@ class RunningBroker final : public BrokerProcess {
     ASSIGN_OR_RETURN(directory_, OpenDirectory());
     RETURN_IF_ERROR(env::SyncTree(directory_->path()));
     restore_ = std::make_unique<env::RestoreCheck>(directory_->path());
-    saved_ = std::make_unique<SavedMetadata>(
-        SavedMetadata::Deps{&files_, &clock_, directory_->path(),
-                            directory_->identity().cluster_id});
     const uint64_t seed = env::RandomSeed();
     const Uuid incarnation = Uuid::FromRandom(seed, env::RandomSeed());
-    ASSIGN_OR_RETURN(connections_.sockets, StartPeerSockets());
-    ConnectToNodes(seed);
+    ASSIGN_OR_RETURN(auto sockets, StartPeerSockets());
+    connections_ = std::make_unique<NodeConnections>(
+        ControllerEndpoints(config_), security_->to_peers(), std::move(sockets),
+        threads_.groups());
+    RETURN_IF_ERROR(StartCore());
     data_ = std::make_unique<DataPlane>(DataPlane::Deps{
-        .self = BrokerId(config_.node().id()),
-        .incarnation = incarnation.ToString(),
-        .clock = &clock_,
+        .core = core_.get(),
         .threads = &threads_,
-        .directory = directory_.get(),
-        .health = &published_state_.health,
-        .registry = &registry_,
-        .services = BrokerServices::Names(),
-        .network = connections_.leaders.get(),
-        .reporter = connections_.reporter.get(),
-        .files = &files_,
+        .metrics = &service_metrics_,
+        .held = &held_,
+        .incarnation = incarnation.ToString(),
         .tls = {security_->to_clients(), security_->to_peers()}});
-    groups_ = std::make_unique<GroupPlane>(GroupPlane::Deps{
-        .context = data_->context(),
-        .metadata = &published_state_.metadata,
-        .clock = data_->clock_watch(),
-        .registry = &registry_,
-        .controller_channels = &connections_.controller_channels,
-        .controllers = &connections_.controllers,
-        .tls = {security_->to_clients(), security_->to_peers()},
-        .loop_watch = &loop_watch_,
-        .peer_channels = &connections_.peer_channels,
-        .restored = restore_->restored()});
-    data_->SetCoordinator(groups_->router(),
-                          groups_->router()->coordinator().transactions(),
-                          groups_->writer());
-    data_->SetQueues(groups_->queues(), groups_->dispatcher());
-    RETURN_IF_ERROR(StartRemote());
     transaction_peer_ = MakeTransactionPeerService(data_->context());
-    RETURN_IF_ERROR(groups_->Start());
     const v1::ListenerConfig& peer = config_.listeners().peer();
     ASSIGN_OR_RETURN(access_, AccessPlane::Start(
                                   {.config = &config_,
                                    .context = data_->context(),
-                                   .metadata = &published_state_.metadata,
-                                   .saved = saved_.get(),
+                                   .metadata = &core_->metadata(),
+                                   .saved = &core_->saved(),
                                    .files = &files_,
                                    .directory = directory_->path(),
                                    .relay = &relay_,
@@ -201,38 +143,24 @@ class RunningBroker final : public BrokerProcess {
                                    .open_peer_listener =
                                        security_->ForListener(peer).plaintext &&
                                        !AddressOf(peer.bind()).IsLoopback()}));
+    core_->heartbeats().AddFindings([this](internal::v1::BrokerFaults& faults) {
+      access_->AddFindings(&faults);
+    });
     membership_ = std::make_unique<Membership>(
         config_, incarnation,
         Membership::Deps{
             .threads = &threads_,
-            .channels = &connections_.controller_channels,
-            .controllers = &connections_.controllers,
-            .table = data_->table(),
-            .board = &published_state_.metadata,
+            .channels = connections_->controller_channels(),
+            .controllers = connections_->controllers(),
+            .core = core_.get(),
             .directory = directory_.get(),
-            .saved = saved_.get(),
             .restore = restore_.get(),
-            .health = &published_state_.health,
-            .exchange = data_->heartbeats(),
+            .health = &health_,
             .services = BrokerServices::Names(),
             .on_refused = [this](const absl::Status& why) { End(why); },
-            .on_registered =
-                [this](BrokerEpoch epoch) {
-                  connections_.epoch = epoch.value();
-                  connections_.leaders->SetEpoch(epoch);
-                },
-            .unreachable =
-                [this] { return connections_.leaders->Unreachable(); },
             .seed = seed,
             .certificate_fault = [this] { return security_->Fault(); },
-            .on_ready = [this] { OnReady(); },
-            .add_findings =
-                [this](internal::v1::BrokerFaults* faults) {
-                  access_->AddFindings(faults);
-                  remote_->AddFindings(faults);
-                  groups_->router()->coordinator().AddFindings(faults);
-                  groups_->dispatcher()->context().AddFindings(faults);
-                }});
+            .on_ready = [this] { OnReady(); }});
     schemas_ = std::make_unique<SchemaPlane>(
         *data_->context(), membership_->forwarder(), &registry_);
     replication_ =
@@ -240,7 +168,7 @@ class RunningBroker final : public BrokerProcess {
             .context = data_->context(),
             .cluster_id = directory_->identity().cluster_id.ToString(),
             .following = threads_.following(),
-            .sockets = connections_.sockets.get()});
+            .sockets = connections_->sockets()});
     RETURN_IF_ERROR(
         ListenForClients(kClientListener, config_.listeners().client()));
     if (config_.listeners().has_external()) {
@@ -280,7 +208,7 @@ class RunningBroker final : public BrokerProcess {
         Advertised("http", config_.listeners().http(), http_port()));
     membership_->Start(endpoints_);
     threads_.AddLoopsTo(&loop_watch_);
-    connections_.sockets->AddLoopsTo(&loop_watch_);
+    connections_->sockets()->AddLoopsTo(&loop_watch_);
     LOG(INFO) << "Broker " << config_.node().id() << " of cluster "
               << directory_->identity().cluster_id << " listens on port "
               << client_port() << " for clients and on port "
@@ -298,7 +226,7 @@ class RunningBroker final : public BrokerProcess {
 
   absl::Status Wait() override {
     const env::ServiceNotifier systemd(
-        [this] { return published_state_.health.LivenessError(); });
+        [this] { return health_.LivenessError(); });
     absl::MutexLock lock(&mutex_);
     mutex_.Await(absl::Condition(
         +[](std::optional<absl::Status>* end) { return end->has_value(); },
@@ -308,7 +236,7 @@ class RunningBroker final : public BrokerProcess {
 
   void Stop() override {
     if (std::exchange(stopped_, true)) return;
-    published_state_.health.Drain();
+    health_.Drain();
     watch_timers_.Stop();
     relay_.Stop();
     // Clients are still served meanwhile.
@@ -319,38 +247,40 @@ class RunningBroker final : public BrokerProcess {
     if (!clients_.empty()) {
       for (GrpcServer& each : clients_) each.listener->StopAccepting();
       data_->DrainStreams(kStreamsPatience);
-      groups_->EndCalls();
+      threads_.groups()->PostAlways(
+          [this] { connections_->peer_calls()->Stop(); });
       for (GrpcServer& each : clients_) each.listener->Shutdown(kCallsPatience);
     }
     if (kafka_ != nullptr) kafka_->Stop(kCallsPatience);
     // Relayed calls need the loop of the groups to end.
     if (peers_.listener != nullptr) peers_.listener->Shutdown(kCallsPatience);
     if (access_ != nullptr) access_->Stop();
-    if (remote_ != nullptr) remote_->Stop();
-    if (groups_ != nullptr) groups_->Stop();
+    if (core_ != nullptr) core_->remote().Stop();
+    threads_.StopGroups();
     std::optional<BrokerEpoch> epoch;
     if (data_ != nullptr) closed = data_->CloseLogs(kLogsPatience);
     if (membership_ != nullptr) {
       epoch = membership_->epoch();
       membership_->Stop(kControllerPatience);
     }
-    if (connections_.leaders != nullptr) {
-      threads_.RunOnMembership([this] { connections_.reporter->Stop(); });
-      threads_.RunOnFollowing([this] { connections_.leaders->Stop(); });
+    if (core_ != nullptr) {
+      threads_.RunOnMembership([this] { core_->reporter().Stop(); });
+      threads_.RunOnFollowing([this] { core_->leaders().Stop(); });
     }
     // The metrics refer to the listeners.
     http_.reset();
     peers_.listener.reset();
     for (GrpcServer& each : clients_) each.listener.reset();
     threads_.Stop();
-    if (connections_.sockets != nullptr) connections_.sockets->Stop();
+    if (connections_ != nullptr) {
+      connections_->sockets()->Stop();
+      connections_->peer_calls()->Stop();
+    }
     for (GrpcServer& each : clients_) each.services.reset();
     peers_.services.reset();
     replication_.reset();
     transaction_peer_.reset();
-    // Closes RocksDB.
-    groups_.reset();
-    if (saved_ != nullptr) saved_->Stop();
+    if (core_ != nullptr) core_->Finish();
     if (!closed || !epoch.has_value()) return;
     const absl::Status marked = directory_->MarkCleanStop(*epoch);
     LOG_IF(ERROR, !marked.ok())
@@ -387,75 +317,37 @@ class RunningBroker final : public BrokerProcess {
          }});
   }
 
-  absl::Status StartRemote() {
-    Coordinator& coordinator = groups_->router()->coordinator();
-    remote_ = std::make_unique<RemotePlane>(
-        &config_, &clock_, &files_, &published_state_.metadata,
-        RemoteDeps{.self = BrokerId(config_.node().id()),
-                   .table = data_->table(),
-                   .reporter = connections_.reporter.get(),
-                   .peers = coordinator.peers(),
-                   .pause = std::bind_front(&Coordinator::PauseTransactions,
-                                            &coordinator),
-                   .saved = [this] { return saved_->written(); },
-                   .clock = data_->clock_watch(),
-                   .disk = data_->disk(),
-                   .save_with_spare_space = std::bind_front(
-                       &SavedMetadata::PermitSpareSpace, saved_.get()),
-                   .files = &files_,
-                   .data_dir = directory_->path(),
-                   .registry = &registry_,
-                   .seed = env::RandomSeed()});
-    data_->SetRemote([this] {
-      RemoteAgent* const agent = remote_->agent();
-      return agent == nullptr ? nullptr : agent->admin();
-    });
-    return remote_->Start();
-  }
-
-  void ConnectToNodes(uint64_t seed) {
-    connections_.leaders = std::make_unique<LeaderLinks>(LeaderLinks::Deps{
-        .self = BrokerId(config_.node().id()),
-        .cluster_id = directory_->identity().cluster_id.ToString(),
-        .loop = threads_.following(),
-        .dial =
-            [this](const std::string& endpoint,
-                   std::shared_ptr<env::EventLoop> loop,
-                   rpc::ByteStreamEvents* events,
-                   std::shared_ptr<rpc::ByteStreamTap> tap) {
-              return OpenFollowCall(&connections_.peer_channels,
-                                    connections_.sockets.get(), endpoint,
-                                    std::move(loop), events, std::move(tap));
-            },
-        .seed = seed + 3});
-    IsrReporter::Options options;
-    options.broker = BrokerId(config_.node().id());
-    options.epoch = [this]() -> std::optional<BrokerEpoch> {
-      const int64_t epoch = connections_.epoch;
-      if (epoch < 0) return std::nullopt;
-      return BrokerEpoch(epoch);
+  absl::Status StartCore() {
+    ASSIGN_OR_RETURN(auto remote,
+                     OpenRemoteThreads(&config_, &clock_, &files_));
+    const auto open_offsets = [this](bool discard) {
+      return offsets::OpenRocksOffsetStore(
+          directory_->path() + "/" + offsets::kDirectoryName, discard);
     };
-    options.seed = seed + 4;
-    IsrReporter::Deps deps;
-    deps.loop = threads_.membership();
-    deps.controllers = &connections_.controllers;
-    deps.call = [this](const std::string& endpoint,
-                       const internal::v1::AlterPartitionsRequest& request,
-                       IsrReporter::Answer answer) {
-      rpc::UnaryOptions call;
-      call.timeout = kProposalTimeout;
-      rpc::CallUnary<internal::v1::AlterPartitionsResponse>(
-          call, request,
-          [channel = connections_.controller_channels.Get(endpoint)](
-              auto... arguments) {
-            internal::v1::Controller::NewStub(channel)
-                ->async()
-                ->AlterPartitions(arguments...);
-          },
-          std::move(answer));
+    // The broker itself stays ready.
+    const auto on_full = [this](bool full) {
+      health_.HoldService(v1::Producer::service_full_name(), full);
     };
-    connections_.reporter =
-        std::make_unique<IsrReporter>(std::move(options), std::move(deps));
+    core_ = std::make_unique<BrokerCore>(
+        BrokerCore::Deps{
+            .self = BrokerId(config_.node().id()),
+            .clock = &clock_,
+            .registry = &registry_,
+            .draw = env::RandomSeed,
+            .threads = threads_.ForCore(),
+            .disk = {.files = &files_,
+                     .directory = directory_.get(),
+                     .boot_id = env::ReadBootId(),
+                     .restored = restore_->restored(),
+                     .longest_wait = [this] { return files_.LongestWait(); },
+                     .open_offsets = open_offsets,
+                     .on_full = on_full},
+            .network = connections_->ForCore(),
+            .limits = {}},
+        std::move(remote));
+    core_->Start();
+    core_->StartLogMaintenance();
+    return absl::OkStatus();
   }
 
   absl::Status AddPublicServices(GrpcServer& server,
@@ -465,7 +357,7 @@ class RunningBroker final : public BrokerProcess {
     access_->Fill(&server.context);
     server.services = std::make_unique<BrokerServices>(BrokerServices::Deps{
         .context = &server.context,
-        .board = &published_state_.metadata,
+        .board = &core_->metadata(),
         .ids = membership_->producer_ids(),
         .forwarder = membership_->forwarder(),
         .relay = &relay_,
@@ -482,7 +374,7 @@ class RunningBroker final : public BrokerProcess {
     options.services = server.services->All();
     server.recovery =
         std::make_unique<SavedMetadataService>(SavedMetadataService::Deps{
-            threads_.workers(), directory_.get(), saved_.get(),
+            threads_.workers(), directory_.get(), &core_->saved(),
             membership_->outdated(), config_.node().rack()});
     options.services.push_back(
         {internal::v1::Recovery::service_full_name(), server.recovery.get()});
@@ -516,9 +408,9 @@ class RunningBroker final : public BrokerProcess {
     options.connection_memory_share = kPeerMemoryShare;
     options.second_preface = PeerSockets::kPreface;
     options.take_second =
-        std::bind_front(&PeerSockets::Accept, connections_.sockets.get());
-    options.calls = data_->calls();
-    options.held = data_->context()->held;
+        std::bind_front(&PeerSockets::Accept, connections_->sockets());
+    options.calls = service_metrics_.calls();
+    options.held = &held_;
     absl::StatusOr<std::unique_ptr<rpc::Listener>> listener =
         rpc::Listener::Start(options);
     if (CodeOf(listener.status()) == ErrorCode::kAddressInUse) {
@@ -549,9 +441,9 @@ class RunningBroker final : public BrokerProcess {
     options.port = address.port;
 
     options.security = security_->ForListener(settings);
-    options.health = &published_state_.health;
-    options.calls = data_->calls();
-    options.held = data_->context()->held;
+    options.health = &health_;
+    options.calls = service_metrics_.calls();
+    options.held = &held_;
     options.connection_memory_share = ClientMemoryShare();
     const absl::Status added = AddPublicServices(server, options);
     auto listener = added.ok() ? rpc::Listener::Start(options) : added;
@@ -584,8 +476,10 @@ class RunningBroker final : public BrokerProcess {
         std::bind_front(&AdminForwarder::Write, membership_->forwarder());
     context.next_producer_id =
         std::bind_front(&ProducerIdBlock::Next, membership_->producer_ids());
-    context.coordinator = &groups_->router()->coordinator();
-    context.coordinator_loop = groups_->router()->loop().get();
+    context.coordinator = &core_->coordinator();
+    context.coordinator_loop = threads_.groups().get();
+    context.queues = &core_->queues();
+    context.dispatcher = &core_->dispatcher();
     const config::HostPort address = AddressOf(settings.bind());
     options.host = address.host;
     options.port = address.port;
@@ -620,30 +514,35 @@ class RunningBroker final : public BrokerProcess {
 
   absl::Status ListenForHttp() {
     RegisterNodeMetrics({.self = BrokerId(config_.node().id()),
-                         .table = data_->table(),
+                         .table = &core_->table(),
                          .directory = directory_.get(),
-                         .disk = data_->disk(),
-                         .health = &published_state_.health,
+                         .disk = core_->context().disk,
+                         .health = &health_,
                          .buffers = data_->context()->buffers,
-                         .cache = data_->cache(),
+                         .cache = &core_->cache(),
                          .clock = &clock_,
                          .listener = clients_.front().listener.get()},
                         &registry_);
     if (clients_.size() > 1)
       clients_.back().listener->RegisterMetrics(&registry_);
     security_->RegisterMetrics(&registry_);
-    const rpc::HealthRegistry* health = &published_state_.health;
+    registry_.AddCounterFunction(
+        "barnabas_storage_reopened_files_total",
+        "Files that were opened again because the broker had closed them to "
+        "stay within its limit of open files.",
+        {}, [this] { return static_cast<double>(files_.reopened()); });
+    const rpc::HealthRegistry* health = &health_;
     env::NodeProbes probes;
     probes.live = [health] { return health->LivenessError(); };
     probes.ready = [health] { return health->ReadinessError(); };
     probes.started = [health] { return health->StartupError(); };
     probes.synced = [this, health] {
       const std::string unready = health->ReadinessError();
-      return unready.empty() ? sync_probe_.Check(data_->table()->image())
+      return unready.empty() ? sync_probe_.Check(core_->table().image())
                              : unready;
     };
     probes.metrics = [this] {
-      return registry_.Render() + groups_->RenderMetrics();
+      return registry_.Render() + data_->RenderMetrics();
     };
     const config::HostPort http = AddressOf(config_.listeners().http().bind());
     env::HttpServer::Options options{.host = http.host,
@@ -659,7 +558,7 @@ class RunningBroker final : public BrokerProcess {
   void OnLoopFault(const std::string& fault) {
     LOG_IF(ERROR, !fault.empty()) << "The liveness probe fails: " << fault;
     LOG_IF(INFO, fault.empty()) << "All event loops respond again";
-    published_state_.health.SetLive(fault.empty(), fault);
+    health_.SetLive(fault.empty(), fault);
   }
 
   void End(const absl::Status& status) {
@@ -675,22 +574,23 @@ class RunningBroker final : public BrokerProcess {
   env::CorrectedClock clock_{&machine_clock_};
   env::PosixFileSystem files_;
   env::Registry registry_;
-  PublishedState published_state_;
+  rpc::HealthRegistry health_;
   const std::unique_ptr<rpc::NodeSecurity> security_;
   env::ThreadEventLoop watch_timers_{{.clock = &clock_, .name = "loop watch"}};
   env::LoopWatch loop_watch_{
       &watch_timers_, [this](const std::string& fault) { OnLoopFault(fault); }};
   std::unique_ptr<log::LogDirectory> directory_;
   std::unique_ptr<env::RestoreCheck> restore_;
-  std::unique_ptr<SavedMetadata> saved_;
-  NodeConnections connections_;
   env::Histogram* const loop_lag_;
-  // Null without a Kafka listener.
-  std::unique_ptr<KafkaPlane> kafka_;
-  std::unique_ptr<DataPlane> data_;
   BrokerThreads threads_;
-  std::unique_ptr<RemotePlane> remote_;
-  std::unique_ptr<GroupPlane> groups_;
+  std::unique_ptr<NodeConnections> connections_;
+  // The next three members outlive the partitions, whose unanswered calls refer
+  // to them. `kafka_` is null without a Kafka listener.
+  std::unique_ptr<KafkaPlane> kafka_;
+  ServiceMetrics service_metrics_{BrokerServices::Names(), &registry_, &clock_};
+  rpc::PeerMemoryUsage held_;
+  std::unique_ptr<BrokerCore> core_;
+  std::unique_ptr<DataPlane> data_;
   std::unique_ptr<AccessPlane> access_;
   std::unique_ptr<Membership> membership_;
   std::unique_ptr<SchemaPlane> schemas_;

@@ -45,6 +45,9 @@ BrokerThreads::BrokerThreads(const env::Clock* clock, env::Histogram* lag)
       following_(
           std::make_shared<env::ThreadEventLoop>(env::ThreadEventLoop::Options{
               .clock = clock, .name = "following", .lag = lag})),
+      groups_(std::make_shared<env::ThreadEventLoop>(
+          env::ThreadEventLoop::Options{.clock = clock, .name = "groups"})),
+      saving_({.clock = clock, .name = "saved metadata"}),
       partitions_(clock, "partition", LoopCount(), lag),
       reading_(clock, "reader", LoopCount(), lag),
       workers_({.name = "worker", .threads = WorkerCount()}),
@@ -54,6 +57,22 @@ BrokerThreads::BrokerThreads(const env::Clock* clock, env::Histogram* lag)
       validators_({.name = "validator",
                    .threads = static_cast<int>(
                        std::min(LoopCount(), kValidatorsMax))}) {}
+
+BrokerCore::Threads BrokerThreads::ForCore() {
+  return {.control = &control_,
+          .membership = membership_,
+          .following = following_,
+          .groups = groups_.get(),
+          .saving = &saving_,
+          .partitions = &partitions_,
+          .reading = &reading_,
+          .workers = &workers_,
+          .journal = &journal_,
+          .cleaner = &cleaner_,
+          .checker = &checker_,
+          .validators = &validators_,
+          .offsets = &offsets_};
+}
 
 void BrokerThreads::RunOnMembership(std::function<void()> work) {
   RunAndWait(*membership_, work);
@@ -67,13 +86,20 @@ void BrokerThreads::AddLoopsTo(env::LoopWatch* watch) {
   watch->Add("control", &control_);
   watch->Add("membership", membership_.get());
   watch->Add("following", following_.get());
+  watch->Add("groups", groups_.get());
   for (size_t i = 0; i < partitions_.size(); ++i)
     watch->Add("partition", partitions_.At(i));
   for (size_t i = 0; i < reading_.size(); ++i)
     watch->Add("reader", reading_.At(i));
 }
 
+void BrokerThreads::StopGroups() {
+  groups_->Stop();
+  offsets_.Stop();
+}
+
 void BrokerThreads::Stop() {
+  StopGroups();
   validators_.Stop();
   membership_->Stop();
   following_->Stop();
@@ -84,6 +110,7 @@ void BrokerThreads::Stop() {
   cleaner_.Stop();
   journal_.Stop();
   workers_.Stop();
+  saving_.Stop();
 }
 
 }  // namespace barnabas::broker

@@ -1,16 +1,14 @@
-// BrokerThreads: all threads of a broker except those of gRPC, of groups and of
-// Kafka's listeners.
+// BrokerThreads: the loops and workers on which the BrokerCore of a process
+// runs.
 //
-// These are the loops for metadata, for the controller connection, for streams
-// between brokers, for partitions and for readers, and the workers for blocking
-// calls. BrokerProcess
-// creates and stops them. Tasks posted after Stop are dropped.
+// BrokerProcess creates and stops them. Tasks posted after Stop are dropped.
 #ifndef BARNABAS_BROKER_BROKER_THREADS_H_
 #define BARNABAS_BROKER_BROKER_THREADS_H_
 
 #include <functional>
 #include <memory>
 
+#include "broker/broker_core.h"
 #include "broker/partition/data_loops.h"
 #include "storage/env/clock.h"
 #include "storage/env/histogram.h"
@@ -26,41 +24,47 @@ class BrokerThreads {
   BrokerThreads(const env::Clock* clock, env::Histogram* lag);
   ~BrokerThreads() { Stop(); }
 
+  BrokerCore::Threads ForCore();
   env::EventLoop* control() { return &control_; }
   // Shared with calls to controllers, which may end later.
   std::shared_ptr<env::EventLoop> membership() { return membership_; }
   // For streams between brokers. Shared with calls that may end later.
   std::shared_ptr<env::EventLoop> following() { return following_; }
   const DataLoops& partitions() const { return partitions_; }
-  const DataLoops& reading() const { return reading_; }
+  // For the coordinator. Shared with calls that may end later.
+  std::shared_ptr<env::EventLoop> groups() { return groups_; }
   env::WorkerPool* workers() { return &workers_; }
-  // One thread for the rounds of the journal.
-  env::WorkerPool* journal() { return &journal_; }
-  // For compaction, which must not delay syncs.
-  env::WorkerPool* cleaner() { return &cleaner_; }
-  // One thread that reads logs to check them.
-  env::WorkerPool* checker() { return &checker_; }
-  // They decompress and compress produced batches.
-  env::WorkerPool* validators() { return &validators_; }
 
   // Run `work` on a loop and wait until it has finished.
   void RunOnMembership(std::function<void()> work);
   void RunOnFollowing(std::function<void()> work);
 
   void AddLoopsTo(env::LoopWatch* watch);
+  // Stops the two threads of the coordinator, so that it writes no more
+  // records.
+  void StopGroups();
   void Stop();
 
  private:
   env::ThreadEventLoop control_;
   const std::shared_ptr<env::ThreadEventLoop> membership_;
   const std::shared_ptr<env::ThreadEventLoop> following_;
+  const std::shared_ptr<env::ThreadEventLoop> groups_;
+  // It writes the saved metadata.
+  env::ThreadEventLoop saving_;
   DataLoops partitions_;
   DataLoops reading_;
   env::ThreadPool workers_;
+  // One thread for the rounds of the journal.
   env::ThreadPool journal_;
+  // For compaction, which must not delay syncs.
   env::ThreadPool cleaner_;
+  // One thread that reads logs to check them.
   env::ThreadPool checker_;
+  // They decompress and compress produced batches.
   env::ThreadPool validators_;
+  // One thread that writes the table of the coordinator.
+  env::ThreadPool offsets_{{.name = "offsets"}};
 };
 
 }  // namespace barnabas::broker

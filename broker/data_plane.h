@@ -1,89 +1,50 @@
-// DataPlane: the partitions of a broker and the gRPC services on them.
+// DataPlane: what the gRPC services of a broker need besides the BrokerCore.
 //
-// BrokerProcess creates and stops it. When it stops, it acknowledges all
-// accepted batches and then closes the logs.
+// It keeps the open streams and the connections that relay calls to other
+// brokers, and computes the metrics of groups and queues. BrokerProcess creates
+// and stops it. When it stops, it acknowledges all accepted batches and then
+// closes the logs.
 #ifndef BARNABAS_BROKER_DATA_PLANE_H_
 #define BARNABAS_BROKER_DATA_PLANE_H_
 
-#include <memory>
+#include <cstdint>
 #include <string>
-#include <vector>
 
 #include "absl/time/time.h"
+#include "broker/broker_core.h"
 #include "broker/broker_threads.h"
-#include "broker/disk_watch.h"
-#include "broker/partition/background_check.h"
-#include "broker/partition/clock_watch.h"
-#include "broker/partition/compactor.h"
-#include "broker/partition/disk_guard.h"
-#include "broker/partition/heartbeat_exchange.h"
-#include "broker/partition/partition_table.h"
-#include "broker/partition/replication_metrics.h"
-#include "broker/requests/batch_validator.h"
-#include "broker/requests/buffer_pool.h"
-#include "broker/requests/produce_intake.h"
-#include "broker/requests/replica_fallback.h"
+#include "broker/dispatch/queue_reporter.h"
+#include "broker/routing/group_router.h"
+#include "broker/routing/lag_reporter.h"
 #include "broker/routing/leader_connections.h"
+#include "broker/routing/transaction_writer.h"
 #include "broker/service/open_streams.h"
 #include "broker/service/service_context.h"
 #include "broker/service/service_metrics.h"
-#include "client/serving/call_metrics.h"
-#include "client/serving/health.h"
 #include "client/serving/peer_memory_usage.h"
-#include "proto/types/ids.h"
-#include "storage/env/clock.h"
-#include "storage/env/corrected_clock.h"
-#include "storage/env/file.h"
 #include "storage/env/idle_memory_trimmer.h"
-#include "storage/env/metrics.h"
-#include "storage/env/posix_file.h"
-#include "storage/log/log_directory.h"
 
 namespace barnabas::broker {
 
 class DataPlane {
  public:
+  // All must outlive this object.
   struct Deps {
-    BrokerId self;
-    std::string incarnation;
-    env::CorrectedClock* clock = nullptr;
+    BrokerCore* core = nullptr;
     BrokerThreads* threads = nullptr;
-    log::LogDirectory* directory = nullptr;
-    rpc::HealthRegistry* health = nullptr;
-    env::Registry* registry = nullptr;
-    // Full names of the services.
-    std::vector<std::string> services;
-    // For clusters whose brokers copy records to each other.
-    ReplicaNetwork* network = nullptr;
-    PartitionReporter* reporter = nullptr;
-    env::PosixFileSystem* files = nullptr;
+    ServiceMetrics* metrics = nullptr;
+    rpc::PeerMemoryUsage* held = nullptr;
+    std::string incarnation;
     BrokerTls tls;
   };
 
   explicit DataPlane(const Deps& deps);
 
-  PartitionTable* table() { return &table_; }
   const ServiceContext* context() const { return &context_; }
-  const BatchCache* cache() const { return &cache_; }
-  // Completes the context. Groups are created later, since they use partitions.
-  void SetCoordinator(GroupRouter* groups, TransactionCalls* transactions,
-                      TransactionWriter* writer) {
-    context_.groups = groups;
-    context_.transactions = transactions;
-    context_.writer = writer;
-    table_.SetTransactions(transactions);
+  // The metrics of each group and queue, in Prometheus' text format.
+  std::string RenderMetrics() const {
+    return lag_.Render() + queue_reporter_.Render();
   }
-  void SetQueues(QueueRouter* queues, QueueDispatcher* dispatcher) {
-    context_.queues = queues;
-    context_.dispatcher = dispatcher;
-  }
-  void SetRemote(std::function<RemoteAdmin*()> remote) {
-    context_.remote = std::move(remote);
-  }
-  rpc::CallMetrics* calls() { return service_metrics_.calls(); }
-  DiskGuard* disk() { return &disk_; }
-  HeartbeatExchange* heartbeats() { return &heartbeats_; }
-  ClockWatch* clock_watch() { return &clock_watch_; }
 
   // Sends GoAway on all streams and waits up to `patience` until they have
   // ended. Then it ends the relayed calls.
@@ -99,25 +60,13 @@ class DataPlane {
   void Trim();
 
   const Deps deps_;
-  ReplicationMetrics replication_metrics_;
-  ServiceMetrics service_metrics_;
-  // Must outlive the partitions, which have pointers to unanswered calls.
-  rpc::PeerMemoryUsage held_;
-  DiskGuard disk_;
-  ClockWatch clock_watch_;
-  BatchCache cache_{{}};
-  PartitionTable table_;
-  HeartbeatExchange heartbeats_;
-  DiskWatch watch_;
-  Compactor compactor_;
-  BackgroundCheck background_check_;
-  ReplicaFallback fallback_;
-  ProduceIntake intake_;
-  BatchValidator validator_;
-  BufferPool buffers_;
   OpenStreams streams_;
   LeaderConnections leaders_;
-  ServiceContext context_;
+  TransactionWriter writer_;
+  GroupRouter groups_;
+  const ServiceContext context_;
+  LagReporter lag_;
+  QueueReporter queue_reporter_;
   env::IdleMemoryTrimmer idle_trim_;
 };
 

@@ -2,7 +2,6 @@
 
 #include <glog/logging.h>
 
-#include "barnabas/v1/producer.grpc.pb.h"
 #include "metadata/config/effective.h"
 
 namespace barnabas::broker {
@@ -50,7 +49,7 @@ void DiskWatch::Take(const absl::StatusOr<env::FileSystem::Space>& space) {
                .reserve_percent = config.disk_reserve_percent()});
   if (!changed) return;
   const DiskGuard::Facts now = deps_.guard->facts();
-  deps_.health->HoldService(v1::Producer::service_full_name(), now.full);
+  deps_.on_full(now.full);
   if (now.full) {
     LOG(ERROR) << "The disk of " << deps_.directory->path()
                << " is nearly full: " << now.free_bytes << " of "

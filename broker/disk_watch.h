@@ -3,16 +3,16 @@
 // Every DiskGuard::kInterval a worker reads the file system and maintains the
 // spare space of the data directory, and the control loop passes the result and
 // the present settings to the guard. When the guard starts or stops refusing
-// batches, this is logged and the health status of the Producer service
-// changes; the broker itself stays ready. If a measurement fails, nothing
-// changes, and the error is logged once.
+// batches, this is logged and `on_full` is called. If a measurement fails,
+// nothing changes, and the error is logged once.
 #ifndef BARNABAS_BROKER_DISK_WATCH_H_
 #define BARNABAS_BROKER_DISK_WATCH_H_
+
+#include <functional>
 
 #include "absl/status/statusor.h"
 #include "broker/partition/disk_guard.h"
 #include "broker/partition/partition_table.h"
-#include "client/serving/health.h"
 #include "proto/types/ids.h"
 #include "storage/env/event_loop.h"
 #include "storage/log/log_directory.h"
@@ -29,7 +29,7 @@ class DiskWatch {
     log::LogDirectory* directory = nullptr;
     // For the settings.
     const PartitionTable* table = nullptr;
-    rpc::HealthRegistry* health = nullptr;
+    std::function<void(bool full)> on_full;
     DiskGuard* guard = nullptr;
   };
 

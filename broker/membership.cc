@@ -59,7 +59,7 @@ Membership::Membership(const v1::BrokerNodeConfig& config,
   }
   origin_.set_directory_id(directory.identity().directory_id.ToString());
   origin_.set_has_partitions(!directory.Present().empty());
-  Remember(deps_.saved->image());
+  Remember(deps_.core->saved().image());
   const std::shared_ptr<env::EventLoop> loop = deps_.threads->membership();
   follower_ = MetadataFollower::Make(
       {.cluster_id = deps_.directory->identity().cluster_id,
@@ -70,8 +70,8 @@ Membership::Membership(const v1::BrokerNodeConfig& config,
        .channels = deps_.channels,
        .controllers = deps_.controllers,
        .origin = &origin_});
-  applied_ = std::make_unique<AppliedMetadata>(follower_.get(), deps_.table,
-                                               loop.get());
+  applied_ = std::make_unique<AppliedMetadata>(
+      follower_.get(), &deps_.core->table(), loop.get());
   ids_ = ProducerIdBlock::Make({.broker = BrokerId(config_.node().id()),
                                 .timeout = kProducerIdTimeout,
                                 .seed = deps_.seed + 1,
@@ -122,7 +122,7 @@ void Membership::Follow() {
       origin_.set_first_start_id(image.first_start_id().ToString());
     }
     Remember(image);
-    deps_.board->Followed(image, changes);
+    deps_.core->metadata().Followed(image, changes);
     catch_up_.OnImage(image);
     ApplyNewestImage();
   });
@@ -143,7 +143,7 @@ void Membership::Remember(const image::ClusterImage& image) {
 
 absl::Status Membership::CheckContinues(
     const image::ClusterImage& image) const {
-  const image::ClusterImage saved = deps_.saved->image();
+  const image::ClusterImage saved = deps_.core->saved().image();
   const bool recovered = image::RecoveredAt(image) > image::RecoveredAt(saved);
   if (saved.version() < LogIndex(0) || (applying_ && !recovered)) {
     return absl::OkStatus();
@@ -209,7 +209,7 @@ absl::Status Membership::StoreFirstStartId(const image::ClusterImage& image) {
 }
 
 void Membership::ReportForgottenLogs(const image::ClusterImage& image) const {
-  const image::ClusterImage saved = deps_.saved->image();
+  const image::ClusterImage saved = deps_.core->saved().image();
   if (image::RecoveredAt(image) <= image::RecoveredAt(saved) ||
       image::Includes(image::HistoryOf(image), image::PositionOf(saved)))
     return;
@@ -220,7 +220,7 @@ void Membership::ReportForgottenLogs(const image::ClusterImage& image) const {
       topics.insert(saved.FindTopic(key.topic)->name);
   }
   for (const std::string& topic : topics) {
-    deps_.table->losses().Add(
+    deps_.core->table().losses().Add(
         {.subject = "topic " + topic,
          .message =
              absl::StrCat("broker ", self.value(),
@@ -253,7 +253,6 @@ void Membership::ApplyNewestImage() {
   applying_ = true;
   ReportForgottenLogs(*image);
   TrySettleRestore(*image);
-  deps_.saved->Save(*image);
   if (!origin_.has_partitions()) {
     origin_.set_has_partitions(
         !image->PartitionsOn(BrokerId(config_.node().id())).empty());
@@ -262,8 +261,7 @@ void Membership::ApplyNewestImage() {
   const image::BrokerState* const self =
       image->FindBroker(BrokerId(config_.node().id()));
   const bool admitted = self != nullptr && !self->fenced;
-  deps_.table->Apply(*image, [this, version, admitted] {
-    deps_.board->Applied(version);
+  deps_.core->Apply(*image, [this, version, admitted] {
     deps_.threads->membership()->PostAlways(
         [this, version, admitted] { Applied(version, admitted); });
   });
@@ -275,7 +273,7 @@ void Membership::Applied(LogIndex version, bool admitted) {
   const bool wanted_fence = WantsFence();
   applied_version_ = std::max(applied_version_, version);
   if (link_ == nullptr) return;
-  if (wanted_fence != WantsFence() || deps_.exchange->HasNews()) {
+  if (wanted_fence != WantsFence() || deps_.core->heartbeats().HasNews()) {
     link_->HeartbeatNow();
   }
 }
@@ -291,7 +289,7 @@ bool Membership::WantsFence() const {
 void Membership::WatchExchange() {
   if (link_ == nullptr) return;
   UpdateReadiness();
-  if (deps_.exchange->HasNews()) link_->HeartbeatNow();
+  if (deps_.core->heartbeats().HasNews()) link_->HeartbeatNow();
   deps_.threads->membership()->After(HeartbeatExchange::kInterval,
                                      [this] { WatchExchange(); });
 }
@@ -306,7 +304,7 @@ HeartbeatContent Membership::NextHeartbeat() {
     content.disk_free_bytes = space->free_bytes;
     content.disk_used_bytes = space->total_bytes - space->free_bytes;
   }
-  deps_.exchange->Fill(content.frame);
+  deps_.core->heartbeats().Fill(content.frame);
   for (internal::v1::LogReport& report : *content.frame.mutable_logs()) {
     report.set_restored(deps_.restore->restored() &&
                         report.history() !=
@@ -315,9 +313,7 @@ HeartbeatContent Membership::NextHeartbeat() {
   if (deps_.certificate_fault != nullptr) {
     content.frame.mutable_faults()->set_certificate(deps_.certificate_fault());
   }
-  if (deps_.add_findings != nullptr)
-    deps_.add_findings(content.frame.mutable_faults());
-  content.unreachable = deps_.unreachable();
+  content.unreachable = deps_.core->leaders().Unreachable();
   return content;
 }
 
@@ -327,8 +323,7 @@ void Membership::OnRegistered(BrokerEpoch epoch) {
   LOG_IF(INFO, !outdated_.status().ok())
       << "The controllers have current metadata again";
   outdated_.OnRegistered();
-  deps_.on_registered(epoch);
-  deps_.exchange->OnRegistered();
+  deps_.core->OnRegistered(epoch);
   catch_up_.OnRegistered(epoch);
   ApplyNewestImage();
 }
@@ -337,7 +332,7 @@ void Membership::OnReply(const HeartbeatReply& reply) {
   if (reply.may_stop && departure_.allowed) {
     std::exchange(departure_.allowed, nullptr)();
   }
-  deps_.exchange->OnReply(reply.frame);
+  deps_.core->heartbeats().OnReply(reply.frame);
   admission_.by_reply = !reply.fenced;
   UpdateReadiness();
   // The next reply may contain further partitions to hand over, or the
@@ -356,7 +351,7 @@ void Membership::OnReply(const HeartbeatReply& reply) {
 void Membership::UpdateReadiness() {
   const bool admitted = admission_.by_reply && admission_.by_image;
   std::string error =
-      admitted ? deps_.exchange->ReadinessError() : kFencedError;
+      admitted ? deps_.core->heartbeats().ReadinessError() : kFencedError;
   // Empty controllers elect nobody, so a broker that was ready continues as it
   // does while the controllers are down.
   const absl::Status outdated = outdated_.status();
@@ -413,7 +408,7 @@ bool Membership::AwaitPermission(absl::Duration patience) {
 
 void Membership::HandOver(absl::Duration patience) {
   if (link_ == nullptr || refused_ || !epoch().has_value() ||
-      !image::Replicates(deps_.table->image())) {
+      !image::Replicates(deps_.core->table().image())) {
     return;
   }
   const absl::Duration begin = deps_.threads->control()->clock().Monotonic();

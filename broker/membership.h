@@ -28,6 +28,7 @@
 #include "absl/time/time.h"
 #include "barnabas/internal/v1/controller.pb.h"
 #include "barnabas/v1/config.pb.h"
+#include "broker/broker_core.h"
 #include "broker/broker_threads.h"
 #include "broker/cluster/admin_forwarder.h"
 #include "broker/cluster/applied_metadata.h"
@@ -36,11 +37,7 @@
 #include "broker/cluster/metadata_follower.h"
 #include "broker/cluster/outdated_controllers.h"
 #include "broker/cluster/producer_id_block.h"
-#include "broker/cluster/saved_metadata.h"
 #include "broker/cluster/startup_image_gate.h"
-#include "broker/partition/heartbeat_exchange.h"
-#include "broker/partition/partition_table.h"
-#include "broker/requests/metadata_notifier.h"
 #include "client/rpc/channel_pool.h"
 #include "client/serving/health.h"
 #include "storage/env/restore_check.h"
@@ -59,28 +56,19 @@ class Membership final : public ControllerLinkEvents {
     // For calls to controllers. Both are used on the membership loop.
     rpc::ChannelPool* channels = nullptr;
     ControllerChoice* controllers = nullptr;
-    PartitionTable* table = nullptr;
-    MetadataNotifier* board = nullptr;
+    BrokerCore* core = nullptr;
     log::LogDirectory* directory = nullptr;
-    SavedMetadata* saved = nullptr;
     env::RestoreCheck* restore = nullptr;
     rpc::HealthRegistry* health = nullptr;
-    HeartbeatExchange* exchange = nullptr;
     // Services that are available when the broker serves requests.
     std::vector<std::string> services;
     std::function<void(const absl::Status&)> on_refused;
-    // The broker has a new epoch.
-    std::function<void(BrokerEpoch)> on_registered;
-    // Leaders that this broker cannot reach.
-    std::function<std::vector<BrokerId>()> unreachable;
     uint64_t seed = 0;
     // Returns what is wrong with the certificates, or an empty text. May be
     // null.
     std::function<std::string()> certificate_fault = nullptr;
     // Called whenever the broker becomes ready, before it says so. May be null.
     std::function<void()> on_ready = nullptr;
-    // Adds further findings to a heartbeat. May be null.
-    std::function<void(internal::v1::BrokerFaults*)> add_findings = nullptr;
   };
 
   Membership(const v1::BrokerNodeConfig& config, const Uuid& incarnation,

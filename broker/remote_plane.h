@@ -1,7 +1,7 @@
-// RemotePlane: the RemoteAgent of a broker, with its store and its threads.
+// RemotePlane: starts the RemoteAgent of a broker when it is first needed.
 //
-// It creates them when the first topic is tiered or the first call needs them,
-// so a cluster without a store has none of them. Thread-safe.
+// That is when the first topic is tiered, or a call asks for the agent. A
+// cluster without a store therefore has no threads for it. Thread-safe.
 #ifndef BARNABAS_BROKER_REMOTE_PLANE_H_
 #define BARNABAS_BROKER_REMOTE_PLANE_H_
 
@@ -9,53 +9,47 @@
 #include <optional>
 
 #include "absl/synchronization/mutex.h"
-#include "broker/archive/configured_store.h"
 #include "broker/remote/counted_store.h"
 #include "broker/remote/remote_agent.h"
-#include "broker/requests/metadata_notifier.h"
+#include "metadata/image/image_changes.h"
 
 namespace barnabas::broker {
 
-class RemotePlane final : private MetadataWatcher {
+// Supplies and owns the object store, the loop and the workers of the agent.
+class RemoteFactory {
  public:
-  // `deps` lacks the loop, the workers and the store. All arguments outlive
-  // this object.
-  RemotePlane(const v1::BrokerNodeConfig* config, const env::Clock* clock,
-              const env::PosixFileSystem* logs, MetadataNotifier* metadata,
-              RemoteDeps deps)
-      : config_(config),
-        clock_(clock),
-        logs_(logs),
-        metadata_(metadata),
-        deps_(std::move(deps)) {}
+  virtual ~RemoteFactory() = default;
 
-  // Fails if the node file names a bucket wrongly. The bucket may be away.
-  absl::Status Start();
-  // Returns null after Stop.
+  // Starts them, and returns `deps` with their fields set. It is called at most
+  // once, and never after Stop.
+  virtual RemoteDeps Start(RemoteDeps deps) = 0;
+  // No task of the agent and no callback of the store runs afterwards.
+  virtual void Stop() = 0;
+};
+
+class RemotePlane {
+ public:
+  // `deps` lacks the fields that the factory sets. The plane becomes the server
+  // of SUBJECT_REMOTE in `deps.peers`.
+  RemotePlane(std::unique_ptr<RemoteFactory> factory, RemoteDeps deps);
+
+  // Starts the agent unless it runs. Returns null after Stop.
   RemoteAgent* agent();
+  // The partitions have applied `image`.
+  void OnChange(const image::ClusterImage& image,
+                const image::ImageChanges& changes);
   void AddFindings(internal::v1::BrokerFaults* faults);
   void Stop();
 
  private:
-  void OnChange(const image::ClusterImage& image,
-                const image::ImageChanges& changes) override;
+  const std::unique_ptr<RemoteFactory> factory_;
+  const RemoteDeps deps_;
 
-  const v1::BrokerNodeConfig* const config_;
-  const env::Clock* const clock_;
-  const env::PosixFileSystem* const logs_;
-  MetadataNotifier* const metadata_;
-
-  // It is taken after that of the notifier. The members below do not change
-  // after the agent exists, or after Stop.
+  // It is taken after the lock of the MetadataNotifier.
   absl::Mutex mutex_;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
-  RemoteDeps deps_;
-  std::unique_ptr<archive::ConfiguredStore> store_;
-  std::optional<CountedStore> counted_;
-  std::shared_ptr<env::ThreadEventLoop> loop_;
-  std::optional<env::ThreadPool> workers_;
-  std::optional<env::ThreadPool> chunk_workers_;
-  std::optional<RemoteAgent> agent_;
+  std::optional<CountedStore> counted_ ABSL_GUARDED_BY(mutex_);
+  std::optional<RemoteAgent> agent_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace barnabas::broker

@@ -24,9 +24,7 @@ constexpr absl::Duration kFailurePause = absl::Seconds(5);
 }  // namespace
 
 SavedMetadata::SavedMetadata(const Deps& deps)
-    : deps_(deps),
-      path_(deps.directory + "/" + log::kMetadataFileName),
-      writer_({.clock = deps.clock, .name = "saved metadata"}) {
+    : deps_(deps), path_(deps.directory + "/" + log::kMetadataFileName) {
   if (!deps_.files->Exists(path_)) return;
   absl::StatusOr<image::ClusterImage> read = Read();
   if (read.ok()) {
@@ -63,7 +61,7 @@ void SavedMetadata::Save(const image::ClusterImage& image) {
   image_ = image;
   changed_ = true;
   if (std::exchange(busy_, true)) return;
-  writer_.PostAlways([this] { WriteAndPause(); });
+  deps_.writer->PostAlways([this] { WriteAndPause(); });
 }
 
 void SavedMetadata::PermitSpareSpace() {
@@ -77,12 +75,12 @@ void SavedMetadata::WriteAndPause() {
     busy_ = changed_;
     if (!busy_) return;
   }
-  const absl::Duration begin = deps_.clock->Monotonic();
+  const absl::Duration begin = deps_.writer->clock().Monotonic();
   const absl::Duration least =
       WriteIfChanged() ? kWritePauseMin : kFailurePause;
-  const absl::Duration took = deps_.clock->Monotonic() - begin;
-  writer_.After(std::clamp(kPausePerWrite * took, least, kWritePauseMax),
-                [this] { WriteAndPause(); });
+  const absl::Duration took = deps_.writer->clock().Monotonic() - begin;
+  deps_.writer->After(std::clamp(kPausePerWrite * took, least, kWritePauseMax),
+                      [this] { WriteAndPause(); });
 }
 
 bool SavedMetadata::WriteIfChanged() {
@@ -119,9 +117,6 @@ bool SavedMetadata::WriteIfChanged() {
   return false;
 }
 
-void SavedMetadata::Stop() {
-  writer_.Stop();
-  WriteIfChanged();
-}
+void SavedMetadata::Flush() { WriteIfChanged(); }
 
 }  // namespace barnabas::broker

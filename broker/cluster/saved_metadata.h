@@ -4,7 +4,7 @@
 // controllers and to detect that they have lost metadata, and `quorum recover`
 // starts a new quorum from it. storage/log/metadata_file.h has the format.
 //
-// A thread of this object writes the file after a change. It then pauses for
+// The loop `writer` writes the file after a change. It then pauses for
 // ten times as long as the write took, from 0.1 to 30 s. A failed write is
 // logged and repeated. A file that cannot be used is logged and ignored.
 // Thread-safe.
@@ -19,9 +19,8 @@
 #include "absl/synchronization/mutex.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/types/uuid.h"
-#include "storage/env/clock.h"
+#include "storage/env/event_loop.h"
 #include "storage/env/file.h"
-#include "storage/env/thread_event_loop.h"
 
 namespace barnabas::broker {
 
@@ -30,7 +29,8 @@ class SavedMetadata {
   // All must outlive this object.
   struct Deps {
     env::FileSystem* files = nullptr;
-    const env::Clock* clock = nullptr;
+    // The writes block this loop. It must stop before this object ends.
+    env::EventLoop* writer = nullptr;
     std::string directory;
     Uuid cluster_id;
   };
@@ -46,8 +46,8 @@ class SavedMetadata {
   // The next write may release the spare space of a full disk, because an
   // eviction waits for it.
   void PermitSpareSpace();
-  // Ends the thread and writes the newest image. Blocks.
-  void Stop();
+  // Writes the newest image. Call it after the loop has stopped. Blocks.
+  void Flush();
 
  private:
   absl::StatusOr<image::ClusterImage> Read() const;
@@ -63,13 +63,12 @@ class SavedMetadata {
   image::ClusterImage written_ ABSL_GUARDED_BY(mutex_);
   // Whether the file is older than the image.
   bool changed_ ABSL_GUARDED_BY(mutex_) = false;
-  // Whether the thread writes or pauses.
+  // Whether the loop writes or pauses.
   bool busy_ ABSL_GUARDED_BY(mutex_) = false;
   bool may_use_spare_ ABSL_GUARDED_BY(mutex_) = false;
 
   // Accessed by the writing thread only.
   bool failing_ = false;
-  env::ThreadEventLoop writer_;
 };
 
 }  // namespace barnabas::broker

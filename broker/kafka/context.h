@@ -24,6 +24,9 @@
 
 namespace barnabas::broker {
 
+class QueueDispatcher;
+class QueueRouter;
+
 struct KafkaContext : BrokerContext {
   // AdminForwarder::Read or Write.
   using Forward = std::function<void(
@@ -40,6 +43,8 @@ struct KafkaContext : BrokerContext {
   // Use the coordinator only on its loop.
   Coordinator* coordinator = nullptr;
   env::EventLoop* coordinator_loop = nullptr;
+  QueueRouter* queues = nullptr;
+  QueueDispatcher* dispatcher = nullptr;
   // The number of the newest connection. All listeners share it.
   std::shared_ptr<std::atomic<uint64_t>> connections =
       std::make_shared<std::atomic<uint64_t>>(0);

@@ -20,8 +20,8 @@
 #include <set>
 #include <string>
 
+#include "broker/kafka/context.h"
 #include "broker/queue/queue_types.h"
-#include "broker/requests/broker_context.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/kafka/error_code.h"
 #include "proto/types/topic_partition.h"
@@ -37,7 +37,7 @@ class ShareSession {
   static constexpr size_t kPartitionsMax = size_t{2} * queue::kPartitionsMax;
 
   // `context` outlives this object.
-  explicit ShareSession(const BrokerContext* context) : context_(context) {}
+  explicit ShareSession(const KafkaContext* context) : context_(context) {}
 
   // Applies the epoch of a request. Errors: SHARE_SESSION_LIMIT_REACHED;
   // SHARE_SESSION_NOT_FOUND and INVALID_SHARE_SESSION_EPOCH, which change
@@ -57,7 +57,7 @@ class ShareSession {
   int64_t held_bytes() const;
 
  private:
-  const BrokerContext* const context_;
+  const KafkaContext* const context_;
 
   // 0 without a session.
   queue::SessionId id_ = 0;

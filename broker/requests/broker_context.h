@@ -1,11 +1,10 @@
 // BrokerContext: what the listeners of a broker use, whatever their protocol.
 //
-// BrokerProcess fills it once for each listener. All pointers are set, and
-// everything outlives the listeners.
+// BrokerCore fills it, and each listener completes a copy. All pointers are
+// set, and everything outlives the listeners.
 #ifndef BARNABAS_BROKER_REQUESTS_BROKER_CONTEXT_H_
 #define BARNABAS_BROKER_REQUESTS_BROKER_CONTEXT_H_
 
-#include <functional>
 #include <memory>
 #include <string>
 
@@ -31,9 +30,6 @@ inline constexpr char kExternalListener[] = "external";
 inline constexpr char kPeerListener[] = "peer";
 
 class Authenticator;
-class QueueDispatcher;
-class QueueRouter;
-class RemoteAdmin;
 class TransactionCalls;
 
 struct BrokerContext {
@@ -53,11 +49,6 @@ struct BrokerContext {
   const DiskGuard* disk = nullptr;
   std::string data_dir;
   TransactionCalls* transactions = nullptr;
-  QueueRouter* queues = nullptr;
-  QueueDispatcher* dispatcher = nullptr;
-  // Starts the work with the object store, unless it runs. Returns null while
-  // the broker stops.
-  std::function<RemoteAdmin*()> remote = nullptr;
   // The listener on which the services answer.
   std::string listener = kClientListener;
   std::shared_ptr<QuotaBuckets> quotas = std::make_shared<QuotaBuckets>();

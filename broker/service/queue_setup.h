@@ -12,14 +12,14 @@
 #include "absl/time/time.h"
 #include "barnabas/v1/queues.pb.h"
 #include "broker/cluster/admin_forwarder.h"
-#include "broker/requests/broker_context.h"
 #include "broker/routing/result_callback.h"
+#include "broker/service/service_context.h"
 #include "metadata/access/caller.h"
 
 namespace barnabas::broker {
 
 struct QueueSetup {
-  const BrokerContext* context = nullptr;
+  const ServiceContext* context = nullptr;
   AdminForwarder* forwarder = nullptr;
   access::Caller caller;
   // A monotonic time.

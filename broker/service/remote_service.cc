@@ -32,7 +32,7 @@ class RemoteService final : public v1::Remote::CallbackService {
   using Reactor = grpc::ServerUnaryReactor;
   using Context = grpc::CallbackServerContext;
 
-  explicit RemoteService(const BrokerContext* context) : context_(context) {}
+  explicit RemoteService(const ServiceContext* context) : context_(context) {}
 
   Reactor* DescribeRemote(Context* call, const v1::DescribeRemoteRequest*,
                           v1::DescribeRemoteResponse* response) override {
@@ -83,12 +83,13 @@ class RemoteService final : public v1::Remote::CallbackService {
     return reactor;
   }
 
-  const BrokerContext* const context_;
+  const ServiceContext* const context_;
 };
 
 }  // namespace
 
-std::unique_ptr<grpc::Service> MakeRemoteService(const BrokerContext* context) {
+std::unique_ptr<grpc::Service> MakeRemoteService(
+    const ServiceContext* context) {
   return std::make_unique<RemoteService>(context);
 }
 

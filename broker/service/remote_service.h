@@ -6,14 +6,14 @@
 
 #include <memory>
 
-#include "broker/requests/broker_context.h"
+#include "broker/service/service_context.h"
 
 namespace barnabas::broker {
 
 inline constexpr char kRemoteService[] = "barnabas.v1.Remote";
 
 // `context` must outlive the service.
-std::unique_ptr<grpc::Service> MakeRemoteService(const BrokerContext* context);
+std::unique_ptr<grpc::Service> MakeRemoteService(const ServiceContext* context);
 
 }  // namespace barnabas::broker
 

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -27,6 +28,9 @@ inline constexpr absl::Duration kHeartbeatMax = absl::Seconds(60);
 // Number of missed heartbeats after which a client counts as disconnected.
 inline constexpr int kHeartbeatsMissed = 3;
 
+class QueueRouter;
+class RemoteAdmin;
+
 struct ServiceContext : RoutingContext {
   OpenStreams* streams = nullptr;
   ServiceMetrics* metrics = nullptr;
@@ -34,6 +38,10 @@ struct ServiceContext : RoutingContext {
   rpc::PeerMemoryUsage* held = nullptr;
   // Identifies streams in logs and responses.
   std::string incarnation = {};
+  QueueRouter* queues = nullptr;
+  // Starts the work with the object store, unless it runs. Returns null while
+  // the broker stops.
+  std::function<RemoteAdmin*()> remote = nullptr;
 };
 
 // Returns the heartbeat interval for a requested `wanted_ms` (0 for the

@@ -10,28 +10,21 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "broker/broker_core.h"
 #include "broker/cluster/controller_choice.h"
 #include "broker/cluster/startup_image_gate.h"
-#include "broker/coordinator/coordinator.h"
-#include "broker/dispatch/queue_router.h"
-#include "broker/partition/clock_watch.h"
 #include "broker/partition/compaction_run.h"
-#include "broker/partition/heartbeat_exchange.h"
 #include "broker/partition/high_watermark_file.h"
-#include "broker/partition/replication_metrics.h"
-#include "broker/partition/settings_source.h"
-#include "broker/remote/remote_agent.h"
 #include "broker/replication/catch_up_limit.h"
-#include "broker/replication/isr_reporter.h"
-#include "broker/replication/leader_links.h"
-#include "broker/requests/buffer_pool.h"
 #include "broker/requests/partition_trim.h"
+#include "metadata/image/image_diff.h"
 #include "proto/types/error.h"
 #include "storage/env/metrics.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/file_names.h"
 #include "storage/log/identity.h"
 #include "storage/log/log_directory.h"
+#include "storage/log/metadata_file.h"
 #include "tests/sim/sim_peer_calls.h"
 #include "tests/sim/store_connection.h"
 #include "tests/support/sim_event_loop.h"
@@ -64,33 +57,43 @@ absl::Status ConnectionBroke() {
   return MakeError(ErrorCode::kControllerNotAvailable, "the connection broke");
 }
 
+class SimRemoteFactory final : public broker::RemoteFactory {
+ public:
+  SimRemoteFactory(const BrokerWorld* world, const env::Clock* clock,
+                   env::WorkerPool* workers)
+      : world_(world), clock_(clock), workers_(workers), store_(world->store) {}
+
+  broker::RemoteDeps Start(broker::RemoteDeps deps) override {
+    CHECK(world_->store != nullptr) << "only tiered topics start the agent";
+    deps.loop = loop_ =
+        std::make_shared<support::SimEventLoop>(world_->scheduler);
+    loop_->SetClock(clock_);
+    deps.workers = deps.chunk_workers = workers_;
+    deps.store = &store_;
+    deps.url = "simulated";
+    deps.sizes = {
+        .chunk_bytes = 4 * kKiB, .block_bytes = 512, .page_chunks = 3};
+    return deps;
+  }
+
+  void Stop() override {
+    if (loop_ != nullptr) loop_->Stop();
+    store_.Close();
+  }
+
+ private:
+  const BrokerWorld* const world_;
+  const env::Clock* const clock_;
+  env::WorkerPool* const workers_;
+
+  StoreConnection store_;
+  std::shared_ptr<support::SimEventLoop> loop_;
+};
+
 }  // namespace
 
-// What GroupPlane has for queues, and the context that they use.
-struct BrokerNode::Queues {
-  explicit Queues(Life& life);
-
-  broker::DataLoops loops;
-  broker::ProduceIntake intake;
-  broker::BatchValidator validator;
-  broker::ReplicaFallback fallback;
-  const broker::BrokerContext context;
-  broker::QueueDispatcher dispatcher;
-  broker::QueueRouter router{&dispatcher};
-};
-
-// What RemotePlane has.
-struct BrokerNode::Remote {
-  explicit Remote(Life& life);
-
-  env::CorrectedClock clock;
-  const std::shared_ptr<support::SimEventLoop> loop;
-  StoreConnection store;
-  std::optional<broker::RemoteAgent> agent;
-};
-
-// One run of the process. It does what Membership, BrokerProcess and DataPlane
-// do. Members are destroyed in reverse order.
+// One run of the process. It does what Membership and BrokerProcess do. Members
+// are destroyed in reverse order.
 struct BrokerNode::Life final : SimMembership::Owner {
   Life(BrokerNode* its_node, std::unique_ptr<env::CorrectedClock> its_clock,
        std::unique_ptr<log::LogDirectory> its_directory);
@@ -101,6 +104,9 @@ struct BrokerNode::Life final : SimMembership::Owner {
   void OnReply(const SimMembership::Reply& reply) override;
   void OnImage() override;
 
+  std::shared_ptr<support::SimEventLoop> AddLoop();
+  std::vector<env::EventLoop*> AddDataLoops();
+  broker::BrokerCore::Deps CoreDeps();
   void ApplyNewestImage();
   bool WantsFence() const;
   void CloseLogs();
@@ -112,35 +118,31 @@ struct BrokerNode::Life final : SimMembership::Owner {
   BrokerNode* const node;
   const BrokerWorld& world;
   const std::unique_ptr<env::CorrectedClock> clock;
-  broker::ClockWatch clock_watch{clock.get()};
+  env::CorrectedClock remote_clock{clock.get()};
   std::optional<absl::Duration> stalled_since;
   std::set<TopicPartition> compacting;
-  const std::shared_ptr<support::SimEventLoop> loop;
-  support::SimEventLoop partitions;
+  std::vector<std::shared_ptr<support::SimEventLoop>> loops;
+  // For the metadata, the membership and the streams between brokers.
+  const std::shared_ptr<support::SimEventLoop> loop = AddLoop();
+  support::SimEventLoop& groups = *AddLoop();
+  support::SimEventLoop& saving = *AddLoop();
+  const broker::DataLoops partitions{AddDataLoops()};
+  const broker::DataLoops reading{AddDataLoops()};
   support::SimWorkerPool workers;
-  support::SimEventLoop groups;
   support::SimWorkerPool table_worker;
-  // Null in runs without queues, like `queues`.
-  std::unique_ptr<support::SimEventLoop> reading;
   const std::unique_ptr<log::LogDirectory> directory;
   env::Registry registry;
-  broker::ReplicationMetrics metrics;
-  broker::BufferPool buffers;
   broker::CatchUpLimit limit;
-  broker::ControllerChoice controllers;
-  IsrReporter reporter;
-  broker::LeaderLinks links;
-  // So small that followers also meet its limits.
-  broker::BatchCache cache{{.bytes_max = 2 * kKiB, .batch_bytes_min = 80}};
-  broker::PartitionTable table;
-  broker::HeartbeatExchange exchange;
-  std::unique_ptr<Remote> remote;
-  SimPeerCalls peers;
-  broker::Coordinator coordinator;
-  std::unique_ptr<Queues> queues;
+  broker::ControllerChoice controllers{world.controller_endpoints};
+  SimPeerCalls peers{&world, node->id_, &groups};
+  broker::BrokerCore core;
   broker::StartupImageGate gate;
   std::shared_ptr<SimMembership> membership;
 
+  // The logs as CheckEvictions has last seen them, after so many tasks.
+  std::map<TopicPartition, log::PartitionLog::Facts> seen_logs;
+  int64_t seen_tasks = 0;
+  image::ClusterImage followed;
   LogIndex applied{-1};
   bool stopping = false;
   bool closing = false;
@@ -149,53 +151,73 @@ struct BrokerNode::Life final : SimMembership::Owner {
   bool clean = false;
 };
 
-BrokerNode::Queues::Queues(Life& life)
-    : loops({life.reading.get()}),
-      intake(&life.table, life.clock.get()),
-      validator(&life.workers, life.clock.get()),
-      fallback({.self = life.node->id_,
-                .image = [&life] { return life.table.image(); },
-                .on_damage = nullptr}),
-      context{.self = life.node->id_,
-              .clock = life.clock.get(),
-              .table = &life.table,
-              .intake = &intake,
-              .validator = &validator,
-              .reading = &loops,
-              .buffers = &life.buffers,
-              .fallback = &fallback,
-              .data_dir = kDirectory},
-      dispatcher(&context, life.coordinator.peers(), &life.registry,
-                 *life.world.queue_limits) {}
+std::shared_ptr<support::SimEventLoop> BrokerNode::Life::AddLoop() {
+  const auto added = std::make_shared<support::SimEventLoop>(world.scheduler);
+  added->SetClock(clock.get());
+  if (world.runs_now) added->PermitRunNow();
+  return loops.emplace_back(added);
+}
 
-BrokerNode::Remote::Remote(Life& life)
-    : clock(life.clock.get()),
-      loop(std::make_shared<support::SimEventLoop>(life.world.scheduler)),
-      store(life.world.store) {
-  loop->SetClock(&clock);
-  agent.emplace(broker::RemoteDeps{
-      .self = life.node->id_,
-      .loop = loop,
-      .workers = &life.workers,
-      .chunk_workers = &life.workers,
-      .store = &store,
-      .url = "simulated",
-      .table = &life.table,
-      .reporter = &life.reporter,
-      .peers = life.coordinator.peers(),
-      .pause = std::bind_front(&broker::Coordinator::PauseTransactions,
-                               &life.coordinator),
-      .saved = [&life] { return life.table.image(); },
-      .clock = &life.clock_watch,
-      .files = life.node->files_.get(),
-      .data_dir = kDirectory,
-      .registry = &life.registry,
-      .seed = life.world.scheduler->Draw(),
-      .sizes = {
-          .chunk_bytes = 4 * kKiB, .block_bytes = 512, .page_chunks = 3}});
-  life.coordinator.peers()->SetServer(
-      broker::SubjectCall::SUBJECT_REMOTE,
-      std::bind_front(&broker::RemoteAgent::Serve, &*agent));
+std::vector<env::EventLoop*> BrokerNode::Life::AddDataLoops() {
+  std::vector<env::EventLoop*> added(world.partition_loops);
+  for (env::EventLoop*& each : added) each = AddLoop().get();
+  return added;
+}
+
+broker::BrokerCore::Deps BrokerNode::Life::CoreDeps() {
+  const auto longest_wait = [this] {
+    const absl::Duration now = clock->Monotonic();
+    return now - stalled_since.value_or(now);
+  };
+  const auto open_offsets =
+      [this](bool discard) -> std::shared_ptr<offsets::OffsetStore> {
+    if (discard) node->store() = offsets::MemoryOffsetStore();
+    return node->store_;
+  };
+  const auto on_full = [this](bool full) {
+    if (full) ++node->counts_.full_disks;
+    world.note(absl::StrCat("broker ", node->id_.value(),
+                            full ? " has a full disk" : " has space again"));
+  };
+  // The cluster creates the internal topics before the first client starts.
+  const auto create_topic = [](const char*, const auto& done) {
+    done(absl::OkStatus());
+  };
+  return {
+      .self = node->id_,
+      .clock = clock.get(),
+      .registry = &registry,
+      .draw = [this] { return world.scheduler->Draw(); },
+      .threads = {.control = loop.get(),
+                  .membership = loop,
+                  .following = loop,
+                  .groups = &groups,
+                  .saving = &saving,
+                  .partitions = &partitions,
+                  .reading = &reading,
+                  .workers = &workers,
+                  .journal = &workers,
+                  .cleaner = &workers,
+                  .checker = &workers,
+                  .validators = &workers,
+                  .offsets = &table_worker},
+      .disk = {.files = node->files_.get(),
+               .directory = directory.get(),
+               .boot_id = absl::StrCat(node->boots_),
+               .longest_wait = longest_wait,
+               .open_offsets = open_offsets,
+               .on_full = on_full},
+      .network = {.controllers = &controllers,
+                  .alter_partitions = std::bind_front(&Life::Propose, this),
+                  .create_topic = create_topic,
+                  .dial = std::bind_front(&SimFollowStreams::Dial,
+                                          world.streams, node->id_),
+                  .peers = &peers},
+      // The cache is so small that followers also meet its limits.
+      .limits = {.cache = {.bytes_max = 2 * kKiB, .batch_bytes_min = 80},
+                 .pooled_bytes_max = 0,
+                 .queues = world.queue_limits.value_or(broker::QueueLimits()),
+                 .inquiry_interval = absl::Milliseconds(300)}};
 }
 
 BrokerNode::Life::Life(BrokerNode* its_node,
@@ -204,93 +226,12 @@ BrokerNode::Life::Life(BrokerNode* its_node,
     : node(its_node),
       world(its_node->world_),
       clock(std::move(its_clock)),
-      loop(std::make_shared<support::SimEventLoop>(world.scheduler)),
-      partitions(world.scheduler),
       workers(world.scheduler,
               {.workers = 4, .task_time_max = world.disk_time_max}),
-      groups(world.scheduler),
       table_worker(world.scheduler, {.task_time_max = world.disk_time_max}),
       directory(std::move(its_directory)),
-      metrics(&registry),
-      buffers(0),
-      controllers(world.controller_endpoints),
-      reporter({.broker = node->id_,
-                .epoch = [this] { return membership->epoch(); },
-                .seed = world.scheduler->Draw()},
-               {.loop = loop,
-                .controllers = &controllers,
-                .call =
-                    [this](const std::string& endpoint,
-                           const internal::v1::AlterPartitionsRequest& request,
-                           IsrReporter::Answer answer) {
-                      Propose(endpoint, request, std::move(answer));
-                    }}),
-      links({.self = node->id_,
-             .cluster_id = world.membership.cluster.ToString(),
-             .loop = loop,
-             .dial =
-                 [this](const std::string& endpoint,
-                        std::shared_ptr<env::EventLoop> on,
-                        rpc::ByteStreamEvents* events,
-                        std::shared_ptr<rpc::ByteStreamTap> tap) {
-                   return world.streams->Dial(node->id_, endpoint,
-                                              std::move(on), events,
-                                              std::move(tap));
-                 },
-             .seed = world.scheduler->Draw()}),
-      table({.self = node->id_,
-             .directory = directory.get(),
-             .loop_of = [this](const TopicPartition&) { return &partitions; },
-             .control = loop.get(),
-             .workers = &workers,
-             .metrics = &metrics,
-             .settings =
-                 [self = node->id_](const image::ClusterImage& image,
-                                    const image::TopicState& topic) {
-                   return broker::SettingsOf(image, topic, self);
-                 },
-             .clock = &clock_watch,
-             .network = &links,
-             .reporter = &reporter,
-             .files = node->files_.get(),
-             .boot_id = absl::StrCat(node->boots_),
-             .cache = &cache}),
-      exchange({.self = node->id_,
-                .table = &table,
-                .clock = &clock_watch,
-                .disk_wait =
-                    [this] {
-                      const absl::Duration now = clock->Monotonic();
-                      return now - stalled_since.value_or(now);
-                    }}),
-      peers(&world, node->id_, &groups),
-      coordinator(
-          {.self = node->id_,
-           .loop = &groups,
-           .worker = &table_worker,
-           .partitions = &table,
-           .registry = &registry,
-           .clock = &clock_watch,
-           .open =
-               [this](bool discard) -> std::shared_ptr<offsets::OffsetStore> {
-             if (discard) node->store() = offsets::MemoryOffsetStore();
-             return node->store_;
-           },
-           // The cluster creates the topic before the first member starts.
-           .create_topic = [](const char*,
-                              const auto& done) { done(absl::OkStatus()); },
-           .network = &peers,
-           .inquiry_interval = absl::Milliseconds(300)}) {
-  table.SetTransactions(coordinator.transactions());
-  loop->SetClock(clock.get());
-  partitions.SetClock(clock.get());
-  groups.SetClock(clock.get());
-  if (world.queue_limits.has_value()) {
-    reading = std::make_unique<support::SimEventLoop>(world.scheduler);
-    reading->SetClock(clock.get());
-    queues = std::make_unique<Queues>(*this);
-  }
-  if (world.store != nullptr) remote = std::make_unique<Remote>(*this);
+      core(CoreDeps(), std::make_unique<SimRemoteFactory>(&world, &remote_clock,
+                                                          &workers)) {
   SimMembership::Deps deps = world.membership;
   deps.loop = loop.get();
   membership = std::make_shared<SimMembership>(
@@ -306,26 +247,28 @@ BrokerNode::Life::Life(BrokerNode* its_node,
        .endpoint = absl::StrCat("broker-", node->id_.value(), ":9292"),
        .cluster_id = world.membership.cluster.ToString(),
        .loop = loop,
-       .table = &table,
-       .buffers = &buffers,
+       .table = &core.table(),
+       .buffers = core.context().buffers,
        .limit = &limit});
-  table.StartRetention();
+  core.Start();
   loop->PostAlways([this] { membership->Start(); });
 }
 
 BrokerNode::Life::~Life() {
-  reporter.Stop();
-  links.Stop();
+  core.reporter().Stop();
+  core.leaders().Stop();
 }
 
 void BrokerNode::Life::OnImage() {
-  gate.OnImage(membership->image());
+  const image::ClusterImage before =
+      std::exchange(followed, membership->image());
+  core.metadata().Followed(followed, image::ChangesBetween(before, followed));
+  gate.OnImage(followed);
   ApplyNewestImage();
 }
 
 void BrokerNode::Life::OnRegistered(BrokerEpoch epoch) {
-  links.SetEpoch(epoch);
-  exchange.OnRegistered();
+  core.OnRegistered(epoch);
   gate.OnRegistered(epoch);
   ApplyNewestImage();
 }
@@ -333,11 +276,10 @@ void BrokerNode::Life::OnRegistered(BrokerEpoch epoch) {
 void BrokerNode::Life::ApplyNewestImage() {
   const std::optional<image::ClusterImage> image = gate.Take();
   if (!image.has_value()) return;
-  table.Apply(*image, [this, version = image->version()] {
-    groups.PostAlways([this] { coordinator.OnMetadataChanged(); });
+  core.Apply(*image, [this, version = image->version()] {
     const bool before = WantsFence();
     applied = std::max(applied, version);
-    if (before != WantsFence() || exchange.HasNews())
+    if (before != WantsFence() || core.heartbeats().HasNews())
       membership->HeartbeatNow();
   });
 }
@@ -348,7 +290,7 @@ bool BrokerNode::Life::WantsFence() const {
 }
 
 void BrokerNode::Life::FillHeartbeat(internal::v1::BrokerHeartbeat& frame) {
-  exchange.Fill(frame);
+  core.heartbeats().Fill(frame);
   for (const internal::v1::LogReport& log : frame.logs()) {
     world.note(absl::StrCat("broker ", node->id_.value(), " reports ",
                             log.ShortDebugString()));
@@ -357,19 +299,19 @@ void BrokerNode::Life::FillHeartbeat(internal::v1::BrokerHeartbeat& frame) {
   frame.set_want_fence(WantsFence());
   frame.set_want_stop(stopping);
   frame.set_can_yield(true);
-  for (const BrokerId broker : links.Unreachable()) {
+  for (const BrokerId broker : core.leaders().Unreachable()) {
     frame.add_unreachable_brokers(broker.value());
   }
 }
 
 void BrokerNode::Life::OnReply(const SimMembership::Reply& reply) {
   if (stopping && reply.may_stop()) return CloseLogs();
-  exchange.OnReply(reply);
+  core.heartbeats().OnReply(reply);
 }
 
 void BrokerNode::Life::CloseLogs() {
   if (std::exchange(closing, true)) return;
-  table.Close([this](bool complete) {
+  core.table().Close([this](bool complete) {
     const std::optional<BrokerEpoch> epoch = membership->epoch();
     clean =
         complete && epoch.has_value() && directory->MarkCleanStop(*epoch).ok();
@@ -440,7 +382,7 @@ BrokerNode::~BrokerNode() {
 
 void BrokerNode::ReplaceDisk() {
   CHECK(!up()) << "the disk is in use";
-  files_ = std::make_unique<support::FaultFiles>();
+  Mount(std::make_unique<support::FaultFiles>());
   store_ = std::make_shared<offsets::MemoryOffsetStore>();
   copy_ = nullptr;
   last_logs_.clear();
@@ -457,15 +399,17 @@ void BrokerNode::ReplaceDisk() {
 
 log::LogDirectory::Options BrokerNode::OptionsOn(
     env::FileSystem* files, const env::Clock* clock) const {
-  return {.files = files,
-          .clock = clock,
-          .path = kDirectory,
-          .node_id = NodeId(id_.value()),
-          .role = "broker",
-          .cluster_id = world_.membership.cluster,
-          .seed = world_.scheduler->Draw(),
-          .owner_files = {broker::kHighWatermarksFileName},
-          .journal_shape = world_.journal_shape};
+  return {
+      .files = files,
+      .clock = clock,
+      .path = kDirectory,
+      .node_id = NodeId(id_.value()),
+      .role = "broker",
+      .cluster_id = world_.membership.cluster,
+      .seed = world_.scheduler->Draw(),
+      .owner_files = {broker::kHighWatermarksFileName, log::kMetadataFileName},
+      .journal_shape = world_.journal_shape,
+      .spare_bytes = 8 * kKiB};
 }
 
 void BrokerNode::CheckLastLogs() {
@@ -508,33 +452,58 @@ void BrokerNode::Start() {
 
 int64_t BrokerNode::truncated_records() const {
   return truncated_records_ +
-         (up() ? life_->metrics.truncated_records()->value() : 0);
+         (up() ? life_->core.metrics().truncated_records()->value() : 0);
 }
 
 int64_t BrokerNode::rebuilt_tables() const {
-  return rebuilt_tables_ + (up() ? life_->coordinator.applier().rebuilds() : 0);
+  return rebuilt_tables_ +
+         (up() ? life_->core.coordinator().applier().rebuilds() : 0);
+}
+
+BrokerNode::Counts BrokerNode::counts() const {
+  Counts counts = counts_;
+  if (!up()) return counts;
+  for (const auto& loop : life_->loops)
+    counts.nested_tasks += loop->nested_tasks();
+  return counts;
+}
+
+void BrokerNode::Mount(std::unique_ptr<support::FaultFiles> files) {
+  files_ = std::move(files);
+  SetFreeBytes(std::nullopt);
+}
+
+void BrokerNode::SetDiskBytes(std::optional<int64_t> bytes) {
+  disk_bytes_ = bytes;
+  SetFreeBytes(std::nullopt);
+}
+
+void BrokerNode::SetFreeBytes(std::optional<int64_t> bytes) {
+  if (!bytes.has_value()) return files_->plan()->SetCapacity(disk_bytes_);
+  files_->plan()->SetCapacity(
+      std::min(used_bytes() + *bytes, disk_bytes_.value_or(INT64_MAX)));
+}
+
+bool BrokerNode::disk_full() const {
+  return up() && life_->core.context().disk->facts().full;
 }
 
 void BrokerNode::End(bool silently) {
+  counts_ = counts();
   rebuilt_tables_ = rebuilt_tables();
   truncated_records_ = truncated_records();
   last_logs_.clear();
-  for (const auto& partition : life_->table.All()) {
+  for (const auto& partition : table().All()) {
     const auto log = partition->Log();
     if (!log.ok()) continue;
     last_logs_[partition->key()] = {(*log)->facts(), partition->settings().log};
   }
   if (!silently) life_->membership->Close();
-  life_->loop->Stop();
-  life_->partitions.Stop();
+  for (const auto& loop : life_->loops) loop->Stop();
   life_->workers.Stop();
-  life_->groups.Stop();
   life_->table_worker.Stop();
-  if (life_->reading != nullptr) life_->reading->Stop();
-  if (life_->remote != nullptr) {
-    life_->remote->loop->Stop();
-    life_->remote->store.Close();
-  }
+  life_->core.remote().Stop();
+  if (life_->closed) life_->core.Finish();
   world_.streams->Remove(id_, silently);
   life_.reset();
 }
@@ -549,7 +518,7 @@ void BrokerNode::CutPower() {
   std::unique_ptr<support::FaultFiles> after =
       files_->Crash(world_.scheduler->Draw());
   if (up()) End(/*silently=*/true);
-  files_ = std::move(after);
+  Mount(std::move(after));
   ++boots_;
   CheckLastLogs();
 }
@@ -564,7 +533,42 @@ void BrokerNode::BeginStop() {
 
 bool BrokerNode::stopping() const { return up() && life_->stopping; }
 
+void BrokerNode::CheckEvictions() {
+  int64_t tasks = 0;
+  for (size_t i = 0; i < life_->partitions.size(); ++i)
+    tasks +=
+        static_cast<support::SimEventLoop*>(life_->partitions.At(i))->tasks();
+  if (std::exchange(life_->seen_tasks, tasks) == tasks) return;
+  for (const auto& partition : table().All()) {
+    const auto log = partition->Log();
+    if (!log.ok() || !partition->tier().evicts()) {
+      life_->seen_logs.erase(partition->key());
+      continue;
+    }
+    const log::PartitionLog::Facts now = (*log)->facts();
+    const log::PartitionLog::Facts before = std::exchange(
+        life_->seen_logs.try_emplace(partition->key(), now).first->second, now);
+    // A log that begins anew at the remote end also gets another end.
+    if (now.log_start <= before.log_start || now.log_end != before.log_end)
+      continue;
+    // After a trim, the records below the start are not in the store either.
+    const broker::RemoteRange remote = partition->remote();
+    if (now.log_start <= remote.start || now.log_start > remote.end) continue;
+    const broker::DiskGuard::Facts disk = life_->core.context().disk->facts();
+    if (disk.free_bytes < disk.total_bytes / 5) ++counts_.early_evictions;
+    const broker::SavedMetadata file(
+        {files_.get(), &life_->saving, kDirectory, world_.membership.cluster});
+    const int64_t saved_end = file.image().RemoteOf(partition->key()).end();
+    if (now.log_start.value() <= saved_end) continue;
+    return world_.membership.checker->Break(absl::StrCat(
+        "O1: broker ", id_.value(), " evicts ", partition->topic(),
+        " up to offset ", now.log_start.value(),
+        ", but its saved metadata has the remote end ", saved_end));
+  }
+}
+
 void BrokerNode::Look() {
+  if (up() && world_.store != nullptr) CheckEvictions();
   if (!up() || !life_->closed) return;
   const bool clean = life_->clean;
   world_.note(absl::StrCat("broker ", id_.value(), " has stopped",
@@ -613,7 +617,7 @@ void BrokerNode::TakeCopy() { copy_ = files_->Crash(world_.scheduler->Draw()); }
 
 void BrokerNode::RestoreDisk() {
   CHECK(!up()) << "the disk is in use";
-  files_ = copy_->Crash(0);
+  Mount(copy_->Crash(0));
 }
 
 void BrokerNode::RestoreLog(const TopicPartition& key) {
@@ -629,6 +633,7 @@ void BrokerNode::RestoreLog(const TopicPartition& key) {
     CHECK(log::ReplaceFile(files_.get(), folder, name, bytes).ok());
   }
   CHECK(files_->SyncDirectory(kDirectory).ok());
+  SetFreeBytes(std::nullopt);
 }
 
 std::vector<std::string> BrokerNode::FilesOf(const TopicPartition& key,
@@ -648,12 +653,12 @@ void BrokerNode::SetClockAhead(absl::Duration ahead) {
 }
 
 void BrokerNode::SetRemoteClockAhead(absl::Duration ahead) {
-  life_->remote->clock.SetAheadMs(-absl::ToInt64Milliseconds(ahead));
+  life_->remote_clock.SetAheadMs(-absl::ToInt64Milliseconds(ahead));
 }
 
 std::string BrokerNode::RemoteProblems() {
   internal::v1::BrokerFaults faults;
-  life_->remote->agent->AddFindings(&faults);
+  life_->core.remote().AddFindings(&faults);
   std::string text;
   for (const auto& each : faults.findings())
     absl::StrAppend(&text, "\n  broker ", id_.value(), ": ", each.message());
@@ -663,6 +668,7 @@ std::string BrokerNode::RemoteProblems() {
 void BrokerNode::SetStalled(bool stalled) {
   if (!up() || stalled == life_->stalled_since.has_value()) return;
   life_->workers.SetStalled(stalled);
+  life_->saving.SetPaused(stalled);
   life_->stalled_since.reset();
   if (stalled) life_->stalled_since = machine_clock_.Monotonic();
 }
@@ -671,19 +677,21 @@ bool BrokerNode::stalled() const {
   return up() && life_->stalled_since.has_value();
 }
 
-broker::PartitionTable& BrokerNode::table() { return life_->table; }
-broker::Coordinator& BrokerNode::coordinator() { return life_->coordinator; }
+broker::PartitionTable& BrokerNode::table() { return life_->core.table(); }
+broker::Coordinator& BrokerNode::coordinator() {
+  return life_->core.coordinator();
+}
 support::SimEventLoop& BrokerNode::coordinator_loop() { return life_->groups; }
 support::SimWorkerPool& BrokerNode::table_worker() {
   return life_->table_worker;
 }
-broker::QueueRouter& BrokerNode::queues() { return life_->queues->router; }
+broker::QueueRouter& BrokerNode::queues() { return life_->core.queues(); }
 broker::QueueDispatcher& BrokerNode::dispatcher() {
-  return life_->queues->dispatcher;
+  return life_->core.dispatcher();
 }
 
 std::shared_ptr<broker::Partition> BrokerNode::Find(const TopicPartition& key) {
-  return life_->table.Find(key);
+  return table().Find(key);
 }
 
 const image::ClusterImage& BrokerNode::image() const {

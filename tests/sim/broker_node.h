@@ -1,7 +1,6 @@
 // BrokerNode: a simulated broker with its disk, over several runs.
 //
-// Partitions, logs, follow streams, proposals, the coordinator and queues are
-// the product's own code, on simulated time, files and connections.
+// It runs the product's BrokerCore on simulated time, files and connections.
 // SimMembership takes the place of the session with the controllers. A run ends
 // with the death of the process, a power cut, which loses unsynced data, or a
 // clean stop.
@@ -40,6 +39,8 @@
 
 namespace barnabas::broker {
 class Coordinator;
+class QueueDispatcher;
+class QueueRouter;
 }  // namespace barnabas::broker
 
 namespace barnabas::sim {
@@ -67,16 +68,31 @@ struct BrokerWorld {
   log::JournalShape journal_shape = {8 * kKiB, 64, kKiB};
   // Whether only the broker changes its files, apart from the methods below.
   bool has_sound_files = false;
-  // Brokers run queues only if it is set.
+  // Without it, queues have the limits of the product.
   std::optional<broker::QueueLimits> queue_limits;
   // Null in runs without tiered topics.
   object::ObjectStore* store = nullptr;
+  // The size of the disk, which is otherwise unlimited.
+  std::optional<int64_t> disk_bytes;
+  // The number of loops for partitions, and also of loops for readers.
+  int partition_loops = 1;
+  // If true, the seed decides whether an idle loop accepts EventLoop::RunNow.
+  bool runs_now = false;
   // Called with a description of each event.
   std::function<void(const std::string&)> note = [](const std::string&) {};
 };
 
 class BrokerNode {
  public:
+  struct Counts {
+    // How often the DiskGuard has begun to refuse batches.
+    int64_t full_disks = 0;
+    // Evictions while the disk was so full that they ignore the retention.
+    int64_t early_evictions = 0;
+    // Tasks that a loop has accepted in RunNow.
+    int64_t nested_tasks = 0;
+  };
+
   // Formats the disk.
   BrokerNode(const BrokerWorld& world, BrokerId id);
   ~BrokerNode();
@@ -97,6 +113,18 @@ class BrokerNode {
   // The tables of committed offsets, and how often all runs have rebuilt one.
   offsets::MemoryOffsetStore& store() { return *store_; }
   int64_t rebuilt_tables() const;
+  // The sums of all runs.
+  Counts counts() const;
+
+  // Resizes the disk; nullopt makes it unlimited. Later disks get this size
+  // too.
+  void SetDiskBytes(std::optional<int64_t> bytes);
+  // Another program fills the disk until at most `bytes` are free. Its files
+  // vanish with nullopt, and when the disk is resized, replaced or loses power.
+  void SetFreeBytes(std::optional<int64_t> bytes);
+  int64_t used_bytes() const { return files_->disk().UsedBytes(); }
+  // True if the node runs and its DiskGuard refuses batches.
+  bool disk_full() const;
 
   void Start();
   // The process dies, and its files remain as they are.
@@ -135,11 +163,10 @@ class BrokerNode {
   broker::Coordinator& coordinator();
   support::SimEventLoop& coordinator_loop();
   support::SimWorkerPool& table_worker();
-  // These two also need BrokerWorld::queue_limits.
   broker::QueueRouter& queues();
   broker::QueueDispatcher& dispatcher();
-  // These two also need BrokerWorld::store. No comparison of clocks notices
-  // this error.
+  // Moves only the clock of the RemoteAgent, so that no comparison of clocks
+  // notices the error.
   void SetRemoteClockAhead(absl::Duration ahead);
   std::string RemoteProblems();
   // Returns null if the broker does not have the partition.
@@ -157,13 +184,11 @@ class BrokerNode {
   void Trim(const TopicPartition& key, Offset offset,
             std::function<void(const absl::Status&)> done);
 
-  // Called after every task. Completes a clean stop.
+  // Called after every task. Checks evictions, and completes a clean stop.
   void Look();
 
  private:
   struct Life;
-  struct Queues;
-  struct Remote;
 
   void End(bool silently);
   log::LogDirectory::Options OptionsOn(env::FileSystem* files,
@@ -171,6 +196,10 @@ class BrokerNode {
   // S1 and S2: a start finds all that the last run has called durable, and
   // nothing that it has removed.
   void CheckLastLogs();
+  // O1: a replica evicts only records that the metadata on its disk knows to be
+  // in the store.
+  void CheckEvictions();
+  void Mount(std::unique_ptr<support::FaultFiles> files);
 
   const BrokerWorld world_;
   const BrokerId id_;
@@ -182,6 +211,7 @@ class BrokerNode {
   };
   std::map<TopicPartition, LastLog> last_logs_;
 
+  std::optional<int64_t> disk_bytes_ = world_.disk_bytes;
   std::unique_ptr<support::FaultFiles> files_;
   std::shared_ptr<offsets::MemoryOffsetStore> store_;
   std::unique_ptr<support::FaultFiles> copy_;
@@ -191,6 +221,8 @@ class BrokerNode {
   int64_t lives_ = 0;
   int64_t disks_ = 0;
   bool stopped_cleanly_ = false;
+  // It lacks the nested tasks of the present run.
+  Counts counts_;
   // Of the runs that have ended.
   int64_t truncated_records_ = 0;
   int64_t rebuilt_tables_ = 0;

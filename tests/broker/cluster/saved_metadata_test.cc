@@ -5,11 +5,11 @@
 
 #include "metadata/image/snapshot.h"
 #include "metadata/image/snapshot_bytes.h"
-#include "storage/env/system_clock.h"
 #include "storage/log/checkpoint_file.h"
 #include "tests/metadata/image/image_builder.h"
 #include "tests/support/fault_files.h"
 #include "tests/support/matchers.h"
+#include "tests/support/sim_event_loop.h"
 
 namespace barnabas::broker {
 namespace {
@@ -26,15 +26,17 @@ class SavedMetadataTest : public ::testing::Test {
   void SaveAndStop(const image::ClusterImage& image) {
     SavedMetadata saved(deps_);
     saved.Save(image);
-    saved.Stop();
+    writer_.Stop();
+    saved.Flush();
     EXPECT_EQ(saved.image().version(), image.version());
   }
   image::ClusterImage Load() { return SavedMetadata(deps_).image(); }
 
   support::FaultFiles files_;
-  env::SystemClock clock_;
+  support::SimScheduler scheduler_{1};
+  support::SimEventLoop writer_{&scheduler_};
   image::ImageBuilder builder_;
-  SavedMetadata::Deps deps_{&files_, &clock_, "/d",
+  SavedMetadata::Deps deps_{&files_, &writer_, "/d",
                             builder_.image().cluster_id()};
 };
 

@@ -106,8 +106,6 @@ SimulatedListener::SimulatedListener(CopyingCluster* cluster, int32_t broker,
               .fallback = &fallback_,
               .disk = &disk_,
               .data_dir = "d",
-              .queues = &queues_,
-              .dispatcher = &dispatcher_,
               .anonymous = anonymous},
       server_(MakeContext(), KafkaApis(), &budget_, &registry_) {
   cluster->TableOf(broker).SetTransactions(coordinator_->transactions());
@@ -128,6 +126,8 @@ SimulatedListener::~SimulatedListener() {
 
 KafkaContext SimulatedListener::MakeContext() {
   KafkaContext context{broker_};
+  context.queues = &queues_;
+  context.dispatcher = &dispatcher_;
   context.read_at_controller = context.write_at_controller =
       [this](const access::Caller&, const google::protobuf::Message& request,
              google::protobuf::Message*, absl::Duration, const auto& done) {

@@ -252,6 +252,7 @@ BUNDLES = {
             "broker/cluster",
             "broker/kafka/api",
             "broker/remote",
+            "broker:core",
         ]),
     ],
     "broker": [
