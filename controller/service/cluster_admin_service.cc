@@ -11,6 +11,7 @@
 #include "client/serving/access/security_calls.h"
 #include "controller/planner/feature_planner.h"
 #include "controller/quorum/quorum_members.h"
+#include "controller/service/health_inputs.h"
 #include "controller/service/unary_answers.h"
 #include "metadata/image/features.h"
 #include "metadata/view/health_view.h"
@@ -26,25 +27,6 @@ absl::Status Overloaded() {
   return MakeError(ErrorCode::kOverloaded,
                    "too many requests wait for the controller",
                    "try again later");
-}
-
-// What the leader knows about the other voters.
-std::vector<view::VoterHealth> Others(quorum::MetadataQuorum* quorum) {
-  const LogIndex end = quorum->facts().log_end;
-  std::vector<view::VoterHealth> voters;
-  for (const quorum::MemberFacts& member : quorum->members()->Describe()) {
-    if (!member.votes || member.leads) continue;
-    view::VoterHealth voter;
-    voter.id = member.replica.key.id;
-    if (member.silent.has_value()) {
-      voter.silent_ms = absl::ToInt64Milliseconds(*member.silent);
-    }
-    if (member.log_end.has_value()) {
-      voter.lag = end.value() - member.log_end->value();
-    }
-    voters.push_back(voter);
-  }
-  return voters;
 }
 
 std::map<NodeId, std::string> CertificateFaults(quorum::MetadataQuorum* quorum,
@@ -219,8 +201,8 @@ ClusterAdminService::Reactor* ClusterAdminService::CheckHealth(
 
 absl::Status ClusterAdminService::FindProblems(
     std::function<void(v1::CheckHealthResponse)> done) {
-  view::HealthInputs inputs = deps_.driver->core().DescribeHealth();
-  inputs.voters = Others(deps_.quorum);
+  view::HealthInputs inputs =
+      HealthInputsOf(deps_.driver->core(), deps_.quorum);
   inputs.losses = deps_.losses->Describe();
   inputs.features = VotersFeatures();
   if (const absl::Status why = deps_.guard->CheckNoNodeIsAwaited(); !why.ok())
