@@ -45,11 +45,16 @@ LAYERS = [
     Layer('broker/',
           ('broker/', 'client/rpc/', 'client/serving/', 'metadata/',
            'storage/') + _TYPES + _MESSAGES, grpc=True),
+    # The simulator runs it, without listeners and threads.
+    Layer('broker/broker_core',
+          ('broker/', 'metadata/', 'storage/') + _TYPES + _MESSAGES,
+          refused=('broker/kafka/', 'broker/relay/', 'broker/routing/',
+                   'broker/service/', 'storage/env/thread_')),
     # Independent of the protocol. client/rpc/core is the target of murmur2.
     Layer('broker/requests/',
-          ('broker/requests/', 'broker/partition/', 'broker/transaction/',
-           'client/rpc/core', 'client/rpc/murmur2', 'metadata/', 'storage/') +
-          _TYPES + _MESSAGES),
+          ('broker/requests/', 'broker/authentication/', 'broker/partition/',
+           'broker/transaction/', 'client/rpc/core', 'client/rpc/murmur2',
+           'metadata/', 'storage/') + _TYPES + _MESSAGES),
     # Kafka's protocol, without gRPC.
     Layer('broker/kafka/',
           ('broker/kafka/', 'broker/requests/',
@@ -162,14 +167,14 @@ def check(source: Source,
         return
     pure = is_pure(source.path, pure_files)
     for line, _, target in source.includes():
-        advice = (_project_advice(layer, target) or
+        advice = (project_advice(layer, target) or
                   _library_advice(source.path, layer, target) or
                   (pure and _pure_advice(source.path, target)))
         if advice:
             yield Finding(source.path, line, 'layer', advice)
 
 
-def _project_advice(layer: Layer, target: str) -> str | None:
+def project_advice(layer: Layer, target: str) -> str | None:
     if not _PROJECT.match(target):
         return None
     if target.startswith('proto/') and not target.startswith(_TYPES):

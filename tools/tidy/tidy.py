@@ -16,6 +16,7 @@ import argparse
 import os
 import sys
 
+import declarations
 import layers
 import invariants
 import local_names
@@ -28,10 +29,14 @@ _TEXT = ('.h', '.cc', '.proto', '.py', '.sh', '.bzl', '.bazel', '.md', '.yaml',
          '.yml', '.txt', '.json', '.bazelrc', 'WORKSPACE', '.ci/run')
 
 
-def read(root, path):
+def _read_text(root, path):
     with open(os.path.join(root, path), encoding='utf-8',
               errors='replace') as file:
-        return Source(path, file.read())
+        return file.read()
+
+
+def read(root, path):
+    return Source(path, _read_text(root, path))
 
 
 def _is_text(root, path):
@@ -58,7 +63,7 @@ def check_source(source, pure_files):
 def check_tree(root, changed=None):
     """Every finding in the tree at `root`.
 
-    With a list of `changed` paths, only files in their folders are read.
+    With a list of `changed` paths, only files in their folders are checked.
     """
     folders = {os.path.dirname(path) for path in changed or ()}
     paths = tree.walk(root)
@@ -70,6 +75,8 @@ def check_tree(root, changed=None):
     found = list(tree.check_top_level(root))
     found += tree.check_readmes(paths)
     found += tree.check_tests(paths, pure_files)
+    headers = declarations.definitions(
+        (path, _read_text(root, path)) for path in paths if path.endswith('.h'))
     sources = []
     for path in paths:
         if changed is not None and os.path.dirname(path) not in folders:
@@ -78,6 +85,7 @@ def check_tree(root, changed=None):
             continue
         source = read(root, path)
         found += check_source(source, pure_files)
+        found += declarations.check(source, headers)
         found += invariants.check(source, known)
         found += tree.check_machine_paths(source, machine)
         sources.append(source)

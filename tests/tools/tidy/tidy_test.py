@@ -10,6 +10,7 @@ import unittest
 
 sys.path.insert(0, sys.argv.pop(1))
 # pylint: disable=wrong-import-position
+import declarations
 import layers
 import local_names
 import shape
@@ -56,6 +57,25 @@ class LocalNamesTest(unittest.TestCase):
         self.assertEqual(['local-name'], found('broker/b.cc', 'class Read {};'))
         self.assertEqual([], found('broker/b.cc', 'int kFirst = Read();'))
         self.assertEqual([], found('client/b.cc', 'int Read() {}'))
+
+
+class DeclarationsTest(unittest.TestCase):
+
+    def found(self, path, space='barnabas::broker'):
+        text = ('namespace re2 {\nclass RE2;\n}\n'
+                'namespace %s {\n%s\n}  // namespace\n')
+        headers = declarations.definitions([
+            ('broker/dispatch/router.h',
+             'namespace barnabas::broker {\nclass Router final {\n};\n')])
+        return rules(declarations.check(
+            Source(path, text % (space, 'class Router;')), headers))
+
+    def test_a_declaration_counts_as_an_include(self):
+        self.assertEqual(['layer'], self.found('broker/requests/a.h'))
+        self.assertEqual([], self.found('broker/kafka/a.h'))
+
+    def test_a_type_of_another_namespace_is_another_type(self):
+        self.assertEqual([], self.found('broker/requests/a.h', 'grpc'))
 
 
 class SourceTest(unittest.TestCase):
