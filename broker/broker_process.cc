@@ -108,7 +108,11 @@ class RunningBroker final : public BrokerProcess {
             "barnabas_event_loop_lag_seconds",
             "Time that tasks waited in the queue of an event loop.",
             env::Scale::Seconds())),
-        threads_(&clock_, loop_lag_) {}
+        threads_(&clock_,
+                 config.node().has_data_loops()
+                     ? config.node().data_loops()
+                     : BrokerThreads::DefaultLoopCount(),
+                 loop_lag_) {}
   ~RunningBroker() override { Stop(); }
 
   absl::Status Open() {
@@ -121,6 +125,7 @@ class RunningBroker final : public BrokerProcess {
     connections_ = std::make_unique<NodeConnections>(
         ControllerEndpoints(config_), security_->to_peers(), std::move(sockets),
         threads_.groups());
+    LOG(INFO) << "The number of data loops is " << threads_.partitions().size();
     RETURN_IF_ERROR(StartCore());
     data_ = std::make_unique<DataPlane>(DataPlane::Deps{
         .core = core_.get(),

@@ -1,10 +1,10 @@
 #include "broker/broker_threads.h"
 
 #include <algorithm>
-#include <thread>
 #include <utility>
 
 #include "absl/synchronization/notification.h"
+#include "storage/env/control_groups.h"
 
 namespace barnabas::broker {
 namespace {
@@ -18,10 +18,6 @@ constexpr size_t kChecksWaitingMax = 64;
 // Each may need the memory of a codec and of a decompressed batch.
 constexpr size_t kValidatorsMax = 4;
 
-size_t LoopCount() {
-  return std::clamp<size_t>(std::thread::hardware_concurrency(), 1, kLoopsMax);
-}
-
 void RunAndWait(env::EventLoop& loop, const std::function<void()>& work) {
   absl::Notification done;
   loop.PostAlways([&done, &work] {
@@ -31,13 +27,14 @@ void RunAndWait(env::EventLoop& loop, const std::function<void()>& work) {
   done.WaitForNotification();
 }
 
-int WorkerCount() {
-  return std::max<int>(kWorkersMin, static_cast<int>(LoopCount()));
-}
-
 }  // namespace
 
-BrokerThreads::BrokerThreads(const env::Clock* clock, env::Histogram* lag)
+size_t BrokerThreads::DefaultLoopCount() {
+  return std::min<size_t>(env::ProcessorLimit(), kLoopsMax);
+}
+
+BrokerThreads::BrokerThreads(const env::Clock* clock, size_t loops,
+                             env::Histogram* lag)
     : control_({.clock = clock, .name = "control", .lag = lag}),
       membership_(
           std::make_shared<env::ThreadEventLoop>(env::ThreadEventLoop::Options{
@@ -48,15 +45,16 @@ BrokerThreads::BrokerThreads(const env::Clock* clock, env::Histogram* lag)
       groups_(std::make_shared<env::ThreadEventLoop>(
           env::ThreadEventLoop::Options{.clock = clock, .name = "groups"})),
       saving_({.clock = clock, .name = "saved metadata"}),
-      partitions_(clock, "partition", LoopCount(), lag),
-      reading_(clock, "reader", LoopCount(), lag),
-      workers_({.name = "worker", .threads = WorkerCount()}),
+      partitions_(clock, "partition", loops, lag),
+      reading_(clock, "reader", loops, lag),
+      workers_({.name = "worker",
+                .threads = std::max(kWorkersMin, static_cast<int>(loops))}),
       journal_({.name = "journal"}),
       cleaner_({.name = "cleaner"}),
       checker_({.name = "checker", .tasks_max = kChecksWaitingMax}),
-      validators_({.name = "validator",
-                   .threads = static_cast<int>(
-                       std::min(LoopCount(), kValidatorsMax))}) {}
+      validators_(
+          {.name = "validator",
+           .threads = static_cast<int>(std::min(loops, kValidatorsMax))}) {}
 
 BrokerCore::Threads BrokerThreads::ForCore() {
   return {.control = &control_,

@@ -5,6 +5,7 @@
 #ifndef BARNABAS_BROKER_BROKER_THREADS_H_
 #define BARNABAS_BROKER_BROKER_THREADS_H_
 
+#include <cstddef>
 #include <functional>
 #include <memory>
 
@@ -20,8 +21,12 @@ namespace barnabas::broker {
 
 class BrokerThreads {
  public:
+  // One loop for each processor that the process may use, and at most eight.
+  static size_t DefaultLoopCount();
+
+  // `loops` is the number of loops for partitions, and also for readers.
   // `lag` records how long tasks waited. May be null.
-  BrokerThreads(const env::Clock* clock, env::Histogram* lag);
+  BrokerThreads(const env::Clock* clock, size_t loops, env::Histogram* lag);
   ~BrokerThreads() { Stop(); }
 
   BrokerCore::Threads ForCore();

@@ -368,6 +368,13 @@ absl::StatusOr<v1::BrokerNodeConfig> ParseBrokerNode(const NodeFile& file) {
   for (const std::string& path : config.node().data_dirs()) {
     CheckPath("node.data_dirs", path, faults);
   }
+  constexpr int32_t kDataLoopsMax = 64;
+  if (const int32_t loops = config.node().data_loops();
+      config.node().has_data_loops() && (loops < 1 || loops > kDataLoopsMax)) {
+    faults.Add(absl::StrCat("\"node.data_loops\" is ", loops, "; use 1 to ",
+                            kDataLoopsMax,
+                            ", or leave it out to follow the processors"));
+  }
   const std::set<int32_t> controllers = CheckCluster(config.cluster(), faults);
   if (config.cluster().controllers_size() == 0) {
     faults.Add("\"cluster.controllers\" is missing: name at least one");

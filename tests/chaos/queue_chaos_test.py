@@ -376,6 +376,7 @@ def run_combination(fault, role, seed, folder, programs):
             clients.command_of(library)
     with running_cluster(folder, programs) as cluster, \
             contextlib.ExitStack() as cleanup:
+        cluster.data_loops = 8
         setting = Setting(cluster, settings_of(fault, role, choice))
         result = (run_long_job(setting, role, cleanup, choice)
                   if role in LONG_JOBS

@@ -156,6 +156,7 @@ def run_state_fault(cluster, fault, role, choice):
 def run_combination(fault, role, seed, folder, programs):
     choice = random.Random('%s %s %d' % (fault, role, seed))
     with running_cluster(folder, programs[:3]) as cluster:
+        cluster.data_loops = 8
         cluster.set_up_topic(**settings_of(fault, role, choice))
         if (fault, role) in state_faults.COMBINATIONS:
             cluster.clock_library = programs[3] if programs[3:] else None

@@ -122,6 +122,8 @@ class ReplicatedCluster(machines.Cluster):
         # If set, only the logs of the topic with this id are compared. Each
         # broker applies retention and compaction at its own times.
         self.compared_topic_id = ''
+        # If set, it replaces the default of node.data_loops.
+        self.data_loops = None
 
     def set_clock(self, node, error_s):
         """Sets the node's wall clock that far ahead.
@@ -138,6 +140,8 @@ class ReplicatedCluster(machines.Cluster):
 
     def environment(self, node):
         variables = super().environment(node)
+        if self.data_loops and node not in CONTROLLERS:
+            variables['BARNABAS_CFG_NODE__DATA_LOOPS'] = str(self.data_loops)
         if node in self._clock_files:
             variables.update(LD_PRELOAD=self.clock_library,
                              CLOCK_OFFSET_FILE=self._clock_files[node])

@@ -189,6 +189,7 @@ def run_combination(fault, role, seed, folder, programs):
     with running_cluster(folder, programs[:3]) as cluster, stores.chosen(
             cluster.network.add('store'),
             cluster.network.inside('store')) as store:
+        cluster.data_loops = 8
         cluster.remote = store.section
         cluster.broker_ports['kafka'] = 9092
         if (fault, role) in SMALL_DISKS:

@@ -135,6 +135,15 @@ TEST(NodeFile, BadValuesAreNamedWithTheirBounds) {
               HasSubstr("not host:port"));
 }
 
+TEST(NodeFile, TheNumberOfDataLoopsHasBounds) {
+  ASSERT_OK_AND_ASSIGN(const auto config, Broker("", {"node.data_loops=64"}));
+  EXPECT_TRUE(config.node().has_data_loops());
+  for (const std::string loops : {"-1", "0", "65"}) {
+    EXPECT_THAT(NodeFileError(Broker("", {"node.data_loops=" + loops})),
+                HasSubstr("use 1 to 64"));
+  }
+}
+
 TEST(NodeFile, AControllerHasNoClientListener) {
   EXPECT_THAT(NodeFileError(
                   Controller("listeners: {client: {bind: \"127.0.0.1:1\"}}\n")),

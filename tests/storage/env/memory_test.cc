@@ -2,15 +2,19 @@
 #include "storage/env/memory.h"
 
 #include <gtest/gtest.h>
+#include <sched.h>
 
+#include <algorithm>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <map>
 #include <memory>
 #include <string>
+#include <thread>
 
 #include "proto/types/units.h"
+#include "storage/env/control_groups.h"
 
 namespace barnabas::env {
 namespace {
@@ -28,8 +32,8 @@ TEST(MemoryTest, TheLimitIsAboveTheUsedMemory) {
   EXPECT_GT(MemoryLimitBytes(), ResidentBytes());
 }
 
-int64_t LimitWithFiles(const std::string& groups,
-                       std::map<std::string, std::string> files) {
+std::string RootWithFiles(const std::string& groups,
+                          std::map<std::string, std::string> files) {
   const std::filesystem::path root = ::testing::TempDir() + "memory_limit";
   std::filesystem::remove_all(root);
   files["../../../proc/self/cgroup"] = groups;
@@ -38,7 +42,12 @@ int64_t LimitWithFiles(const std::string& groups,
     std::filesystem::create_directories(path.parent_path());
     std::ofstream(path) << text << "\n";
   }
-  return MemoryLimitBytes(root);
+  return root;
+}
+
+int64_t LimitWithFiles(const std::string& groups,
+                       const std::map<std::string, std::string>& files) {
+  return MemoryLimitBytes(RootWithFiles(groups, files));
 }
 
 TEST(MemoryTest, RespectsTheLimitOfAContainerWithCgroupV1) {
@@ -57,6 +66,48 @@ TEST(MemoryTest, AGroupWithoutALimitHasTheMemoryOfTheMachine) {
   EXPECT_EQ(LimitWithFiles("4:memory:/", {{"memory/memory.limit_in_bytes",
                                            "9223372036854771712"}}),
             LimitWithFiles("", {}));
+}
+
+TEST(ProcessorLimitTest, RespectsTheQuotaOfAContainerWithCgroupV1) {
+  for (const std::string mount : {"cpu", "cpu,cpuacct"}) {
+    EXPECT_EQ(ProcessorLimit(
+                  RootWithFiles("6:cpuset:/b\n5:cpu,cpuacct:/pods/a\n0::/",
+                                {{mount + "/cpu.cfs_quota_us", "25000"},
+                                 {mount + "/cpu.cfs_period_us", "100000"}})),
+              1);
+  }
+}
+
+TEST(ProcessorLimitTest, RespectsTheQuotaOfAParentGroupWithCgroupV2) {
+  EXPECT_EQ(ProcessorLimit(RootWithFiles("0::/slice/unit",
+                                         {{"slice/unit/cpu.max", "max 100000"},
+                                          {"slice/cpu.max", "100000 100000"}})),
+            1);
+}
+
+TEST(ProcessorLimitTest, RoundsAQuotaUp) {
+  const int all = ProcessorLimit(RootWithFiles("", {}));
+  EXPECT_EQ(
+      ProcessorLimit(RootWithFiles("0::/", {{"cpu.max", "110000 100000"}})),
+      std::min(all, 2));
+}
+
+TEST(ProcessorLimitTest, AGroupWithoutAQuotaHasAllProcessors) {
+  const int all = ProcessorLimit(RootWithFiles("", {}));
+  EXPECT_EQ(ProcessorLimit(RootWithFiles(
+                "5:cpu:/", {{"cpu/cpu.cfs_quota_us", "-1"},
+                            {"cpu/cpu.cfs_period_us", "100000"}})),
+            all);
+}
+
+TEST(ProcessorLimitTest, RespectsTheAffinity) {
+  std::thread([] {
+    cpu_set_t one;
+    CPU_ZERO(&one);
+    CPU_SET(sched_getcpu(), &one);
+    ASSERT_EQ(sched_setaffinity(0, sizeof(one), &one), 0);
+    EXPECT_EQ(ProcessorLimit(), 1);
+  }).join();
 }
 
 }  // namespace
