@@ -1,5 +1,7 @@
 #include "broker/archive/archive.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -34,6 +36,7 @@ struct Steps {
 void BeginStep(const std::shared_ptr<Steps>& steps) {
   ++steps->running;
   steps->step(steps->next++, [steps](const absl::Status& status) {
+    CHECK_GT(steps->running, 0) << "each step ends once";
     --steps->running;
     steps->status.Update(status);
     if (steps->status.ok() && steps->next < steps->count)
@@ -92,6 +95,8 @@ void Archive::Mark(const std::string& name, const Done& done) {
 }
 
 void Archive::Delete(const std::string& name, const Done& done) {
+  CHECK(StampOf(name).has_value() && !name.starts_with("claims/"))
+      << "O5: the identity and the claims of a store are never deleted";
   store_->Delete(name, On(loop_, done));
 }
 
@@ -153,6 +158,7 @@ void Archive::LoadPoint(const std::string& name,
 
 void Archive::LoadPiece(const Point& point, const Cut& cut, int index,
                         const Result<std::string>& done) {
+  CHECK(index >= 0 && index < cut.pieces_size()) << "the cut has the piece";
   cache_.Get(PieceOf(point, cut.pieces(index)), Copying(On(loop_, done)));
   for (int i = index + 1; i < std::min(cut.pieces_size(), index + kPiecesAhead);
        ++i)

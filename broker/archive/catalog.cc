@@ -23,6 +23,18 @@ std::string Versioned(const char* folder, int64_t version) {
   return absl::StrCat(folder, "/", absl::Dec(version, absl::kZeroPad20));
 }
 
+// Returns true if `text` has groups of hexadecimal digits of these sizes, with
+// hyphens between them.
+bool HasHexGroups(std::string_view text, std::initializer_list<size_t> sizes) {
+  const std::vector<std::string> groups = absl::StrSplit(AsAbsl(text), '-');
+  return text.find_first_not_of("0123456789abcdef-") ==
+             std::string_view::npos &&
+         std::equal(groups.begin(), groups.end(), sizes.begin(), sizes.end(),
+                    [](const std::string& group, size_t size) {
+                      return group.size() == size;
+                    });
+}
+
 absl::Status Foreign(const std::string& why) {
   return MakeError(
       ErrorCode::kWrongIdentity,
@@ -50,6 +62,7 @@ std::optional<PointName> PointName::Parse(std::string_view name) {
                      absl::SimpleAtoi(parts[3], &point.span) &&
                      absl::SimpleAtoi(parts[4], &point.size) &&
                      point.size > 0 && point.size <= kPointBytesMax &&
+                     HasHexGroups(point.hash, {point.hash.size()}) &&
                      point.ToString() == name;
   return valid ? std::optional(point) : std::nullopt;
 }
@@ -85,6 +98,16 @@ std::string FloorName(int64_t version) { return Versioned("floors", version); }
 std::string BundleName(int64_t version, uint64_t random) {
   return absl::StrCat(Versioned("bundles", version), "-",
                       absl::Hex(random, absl::kZeroPad16));
+}
+
+bool IsBundleName(std::string_view name) {
+  return name.starts_with("bundles/") &&
+         HasHexGroups(name.substr(name.find('/') + 1), {kVersionDigits, 16});
+}
+
+bool IsUploadName(std::string_view name) {
+  return HasHexGroups(name.substr(name.rfind('/') + 1),
+                      {kVersionDigits, 16, 64});
 }
 
 std::optional<int64_t> StampOf(std::string_view name) {

@@ -48,6 +48,10 @@ std::string ClaimName(int64_t version, const Uuid& cluster,
 std::string ClaimOf(const image::ClusterImage& image);
 std::string FloorName(int64_t version);
 std::string BundleName(int64_t version, uint64_t random);
+// These return true for exactly the names that BundleName and ObjectRef::NameIn
+// give. IsUploadName examines only the last part of a name.
+bool IsBundleName(std::string_view name);
+bool IsUploadName(std::string_view name);
 // The version with which the last part of any name begins.
 std::optional<int64_t> StampOf(std::string_view name);
 

@@ -1,5 +1,7 @@
 #include "broker/archive/cuts.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -50,6 +52,7 @@ bool IsValid(const Point& point) {
 }
 
 void CarryPieces(const Cut& previous, Cut* cut) {
+  CHECK(cut->pieces().empty()) << "carried pieces are the first ones of a cut";
   // The pieces would not reach back far enough, or have lost records.
   if (cut->start() < previous.start() ||
       cut->remote().end() < previous.remote().end() ||
@@ -84,6 +87,7 @@ void AddPieces(const Cut& uploaded, int32_t first_bundle, Cut* cut) {
 }
 
 void DropUnusedBundles(Point* point) {
+  CHECK(IsValid(*point)) << "each piece lies in a bundle of its point";
   const auto bundles = std::exchange(*point->mutable_bundles(), {});
   std::map<int32_t, int32_t> places;
   for (Cut& cut : *point->mutable_partitions()) {
@@ -110,9 +114,11 @@ bool GarbageRule::IsGarbage(const std::string& name) const {
   const std::optional<int64_t> stamp = StampOf(name);
   if (!stamp.has_value() || named_.contains(name)) return false;
   std::string folder = name.substr(0, name.rfind('/'));
-  if (folder == "points" || folder == "bundles" || folder == "floors")
+  if (IsBundleName(name) || name == FloorName(*stamp) ||
+      (folder == "points" && PointName::Parse(name).has_value()))
     return *stamp < version_;
-  if (std::count(folder.begin(), folder.end(), '/') != 1) return false;
+  if (!IsUploadName(name) || std::count(folder.begin(), folder.end(), '/') != 1)
+    return false;
   folder[folder.find('/')] = '-';
   const std::optional<TopicPartition> key = TopicPartition::Parse(folder);
   if (!key.has_value()) return false;

@@ -52,6 +52,7 @@ absl::Status PrepareEviction(Partition& partition, const Eviction& eviction,
     if (!eviction.disk_full)
       high_watermark = std::min(high_watermark, facts.synced_end);
     const Offset limit = std::min({eviction.limit, remote.end, high_watermark});
+    CHECK(limit <= remote.end) << "O1: only uploaded records are evicted";
     log::KeptRange nothing;
     nothing.bytes_max = 0;
     *write = log->cleaning().PrepareStart(nothing,

@@ -1,5 +1,7 @@
 #include "broker/remote/remote_admin.h"
 
+#include <glog/logging.h>
+
 #include "absl/strings/str_cat.h"
 #include "broker/remote/remote_context.h"
 #include "metadata/config/tiering.h"
@@ -48,7 +50,11 @@ absl::Status WithTieredTopics(const absl::Status& error,
 void TryCalls(archive::Archive* store, const std::string& name,
               const archive::Done& done) {
   store->Put(name, name, [=](const absl::Status& put) {
-    if (!put.ok()) return done(put);
+    // The write may have succeeded, and only its download failed. The first
+    // error
+    // names the cause.
+    if (!put.ok())
+      return store->Delete(name, [=](const absl::Status&) { done(put); });
     const auto listed = std::make_shared<bool>(false);
     store->List(
         "bundles",
@@ -78,6 +84,7 @@ void RemoteAdmin::Admit(const Done<Response>& done, Work work) {
           "try again later"));
     ++calls_;
     work(Done<Response>([=, this](absl::StatusOr<Response> response) {
+      CHECK_GT(calls_, 0) << "each call ends once";
       --calls_;
       done(std::move(response));
     }));

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "metadata/config/effective.h"
+#include "metadata/image/image_parts.h"
 #include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -147,15 +148,16 @@ void Sweep::FindGarbage() {
   ReadOwnCatalog(
       /*whole=*/true, [this](const absl::StatusOr<archive::Catalog>& catalog) {
         if (!catalog.ok()) return End(catalog.status());
+        window_ms_ = WindowMs();
         const auto root =
             catalog->ChooseRoot(context_->image(), RestoreWindow());
         if (!root.has_value()) return End(absl::OkStatus());
         found_.set_root(root->ToString());
         LoadRule(found_.root(), [this](const absl::StatusOr<Rule>& rule) {
           if (!rule.ok()) return End(rule.status());
-          const auto visit = [this, rule](const object::ListedObject& each) {
-            if (found_.names_size() < kNamesMax &&
-                (*rule)->IsGarbage(each.name))
+          rule_ = *rule;
+          const auto visit = [this](const object::ListedObject& each) {
+            if (found_.names_size() < kNamesMax && rule_->IsGarbage(each.name))
               found_.add_names(each.name);
           };
           context_->archive().List(
@@ -205,6 +207,9 @@ void Sweep::Serve(const internal::v1::SweepCall& call,
 }
 
 void Sweep::Delete() {
+  // The user may have raised the window during the listing, to keep a point.
+  if (WindowMs() > window_ms_)
+    return End(NotYet("the restore window has grown"));
   context_->archive().Mark(
       archive::FloorName(*archive::StampOf(found_.root())),
       [this](const absl::Status& marked) {
@@ -212,7 +217,10 @@ void Sweep::Delete() {
         ReadOwnCatalog(/*whole=*/false, [this](const auto& catalog) {
           if (!catalog.ok()) return End(catalog.status());
           const auto remove = [this](size_t i, const archive::Done& done) {
-            context_->archive().Delete(found_.names(static_cast<int>(i)), done);
+            const std::string& name = found_.names(static_cast<int>(i));
+            CHECK(name != found_.root() && rule_->IsGarbage(name))
+                << "O5: a sweep deletes only garbage, but not " << name;
+            context_->archive().Delete(name, done);
           };
           archive::RunSteps(found_.names_size(), kDeletionsAtOnce, remove,
                             std::bind_front(&Sweep::End, this));
@@ -221,6 +229,8 @@ void Sweep::Delete() {
 }
 
 void Sweep::End(const absl::Status& status) {
+  CHECK(running_) << "each sweep ends once";
+  rule_ = nullptr;
   const size_t count = std::exchange(found_, {}).names_size();
   LOG_IF(INFO, status.ok() && count > 0)
       << "The sweep has deleted " << count << " objects from the store";

@@ -62,6 +62,9 @@ class Sweep {
   int64_t missing_ = 0;
   // The root and the garbage of the running sweep.
   internal::v1::SweepCall found_;
+  // The rule of that root, and the restore window for which it was chosen.
+  Rule rule_;
+  int64_t window_ms_ = 0;
 };
 
 }  // namespace barnabas::broker

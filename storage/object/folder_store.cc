@@ -33,6 +33,12 @@ absl::StatusOr<T> AsStoreError(absl::StatusOr<T> result) {
   return AsStoreError(result.status());
 }
 
+// Write names its temporary files with two numbers.
+bool IsIncomingName(std::string_view name) {
+  return name.find_first_not_of("0123456789-") == std::string_view::npos &&
+         std::count(name.begin(), name.end(), '-') == 1;
+}
+
 absl::Status WriteSynced(env::File* file, std::string_view bytes) {
   RETURN_IF_ERROR(file->MakePrivate());
   RETURN_IF_ERROR(file->WriteAt(0, {&bytes, 1}));
@@ -203,6 +209,7 @@ absl::Status FolderStore::RemoveLeftovers() {
   const int64_t oldest_ms =
       absl::ToUnixMillis(options_.clock->Wall() - kIncomingAgeMax);
   for (const std::string& name : *names) {
+    if (!IsIncomingName(name)) continue;
     const std::string path = absl::StrCat(PathOf(kIncoming), "/", name);
     const auto file = options_.files->Open(path, env::OpenMode::kRead);
     const auto written_ms = file.ok() ? (*file)->ModifiedMs() : file.status();

@@ -93,7 +93,7 @@ TEST(GarbageRule, KeepsAllThatALaterCommitCanName) {
   cut.mutable_remote()->set_version(5);
   const auto name = [](int topic, const char* partition, const char* stamp) {
     return image::TestId(topic).ToString() + partition + std::string(19, '0') +
-           stamp;
+           stamp + "-" + std::string(16, 'a') + "-" + std::string(64, 'b');
   };
   const GarbageRule rule(8, root, {{name(1, "/0/", "3"), 1}});
   for (const std::string& each :
@@ -103,6 +103,9 @@ TEST(GarbageRule, KeepsAllThatALaterCommitCanName) {
        {name(1, "/0/", "3"), name(1, "/0/", "5"), name(1, "/1/", "1"),
         name(2, "/0/", "7"), BundleName(8, 1), FloorName(8),
         "other/" + BundleName(1, 1), "other/" + name(2, "/0/", "1"),
+        name(1, "/0/", "4") + ".bak", BundleName(7, 1) + ".bak",
+        FloorName(7) + ".bak",
+        PointName{7, 0, 1, 7, 1, true, "ab.bak"}.ToString(),
         std::string("notes.txt")})
     EXPECT_FALSE(rule.IsGarbage(each)) << each;
 }

@@ -87,15 +87,17 @@ TEST_F(FolderStoreTest, AFullFolderKeepsNoPartAndDoesNotBlameTheLogs) {
 }
 
 TEST_F(FolderStoreTest, OnlyOldLeftoversAreRemoved) {
-  for (const int hours : {23, 25}) {
+  for (const auto& [name, hours] :
+       {std::pair("9-23", 23), {"9-25", 25}, {"notes", 25}}) {
     ASSERT_OK_AND_ASSIGN(const auto file,
-                         files_->Open(absl::StrCat("store/.incoming/", hours),
+                         files_->Open(absl::StrCat("store/.incoming/", name),
                                       env::OpenMode::kCreate));
     ASSERT_OK(
         file->SetModifiedMs(scheduler_.clock()->WallMs() - hours * kHourMs));
   }
   ASSERT_OK(Put("a", "x"));
-  EXPECT_THAT(*files_->List("store/.incoming"), testing::ElementsAre("23"));
+  EXPECT_THAT(*files_->List("store/.incoming"),
+              testing::UnorderedElementsAre("9-23", "notes"));
 }
 
 TEST_F(FolderStoreTest, PagesHaveEachObjectOnceWhileOthersAreDeleted) {
