@@ -34,8 +34,7 @@ ManifestCopy::Shared ManifestCopy::Refresh(const image::ClusterImage& image) {
     return std::make_shared<remote::Manifest>(remote::Manifest{key});
   Save();
   if (ref == current_.ref) return current_.manifest;
-  if (context_->Now() < load_at_) return nullptr;
-  load_at_ = absl::InfiniteDuration();
+  if (!load_.TryBegin()) return nullptr;
   const image::PartitionState& state = *image.FindPartition(key);
   std::vector<BrokerId> peers = state.replicas;
   std::erase(peers, context_->self);
@@ -88,7 +87,7 @@ void ManifestCopy::OnBytes(const std::string& ref, const std::string& bytes,
 
 void ManifestCopy::OnLoaded(const std::string& ref,
                             absl::StatusOr<remote::Manifest> manifest) {
-  load_at_ = context_->Now() + absl::Seconds(manifest.ok() ? 0 : 1);
+  load_.End(manifest.status());
   const image::ClusterImage image = context_->image();
   const std::string& committed = image.RemoteOf(partition_->key()).manifest();
   if (committed == current_.ref || committed.empty()) return;
@@ -109,20 +108,17 @@ void ManifestCopy::Save() {
   };
   const Known& known = is_saved(current_) ? expected_ : current_;
   const Known& other = is_saved(current_) ? current_ : expected_;
-  if (context_->Now() < save_at_ || is_saved(known) || !partition_->Log().ok())
-    return;
-  save_at_ = absl::InfiniteDuration();
+  if (is_saved(known) || !partition_->Log().ok() || !save_.TryBegin()) return;
   const size_t file =
       other.manifest != nullptr && saved_[0] == other.ref ? 1 : 0;
   saved_[file] = known.ref;
   const auto done = context_->On(
       [this, self = shared_from_this(), file](const absl::Status& saved) {
-        save_at_ = context_->Now() + absl::Seconds(saved.ok() ? 0 : 5);
+        save_.End(saved);
         if (!saved.ok()) saved_.at(file).clear();
-        LOG_IF(WARNING, !saved.ok() && !save_fails_ && partition_->Log().ok())
+        LOG_IF(WARNING, save_.failures() == 1 && partition_->Log().ok())
             << "The manifest of partition " << partition_->key()
             << " cannot be saved; the broker tries again: " << saved.message();
-        save_fails_ = !saved.ok();
       });
   context_->RunOnWorker([files = context_->files, directory = Directory(),
                          manifest = known.manifest, file, done] {

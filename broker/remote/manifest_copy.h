@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "broker/remote/remote_context.h"
+#include "broker/remote/work_schedule.h"
 
 namespace barnabas::broker {
 
@@ -37,7 +38,7 @@ class ManifestCopy : public std::enable_shared_from_this<ManifestCopy> {
   Shared Find(const std::string& ref) const;
   // The chunks of the first page. It is empty until they are downloaded.
   const remote::ManifestEntries& FirstPage();
-  // That of the log.
+  // Returns the directory of the log.
   std::string Directory() const;
 
  private:
@@ -59,13 +60,12 @@ class ManifestCopy : public std::enable_shared_from_this<ManifestCopy> {
 
   Known current_;
   Known expected_;
-  // It is infinite while a manifest is being loaded.
-  absl::Duration load_at_;
+  WorkSchedule load_{context_->loop->clock(),
+                     {absl::Seconds(1), absl::Seconds(1)}};
   // The references of the manifests in the two files.
   std::array<std::string, 2> saved_;
-  // When the next write may begin. It is infinite while one runs.
-  absl::Duration save_at_;
-  bool save_fails_ = false;
+  WorkSchedule save_{context_->loop->clock(),
+                     {absl::Seconds(5), absl::Seconds(5)}};
   remote::ObjectRef page_ref_;
   remote::ManifestEntries page_;
 };
