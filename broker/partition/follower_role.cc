@@ -256,17 +256,27 @@ void FollowerRole::RestartAtRemoteEnd(Offset least) {
                                        ? DecideFrom(from)
                                        : replica::Removal::kDelete;
   if (removal == replica::Removal::kRefuse) return Refuse(from);
+  const auto permit = owner_->tier().restart_permit().TryUse(
+      least, deps_.loop->clock().Monotonic());
+  if (!permit.has_value() || permit->offset > manifest->end) {
+    return Retry(MakeError(ErrorCode::kRemoteUnavailable,
+                           "this replica may not yet omit the evicted records",
+                           "barnabas cluster health"));
+  }
+  const Offset begin = permit->offset.value_or(manifest->end);
   LOG(INFO) << "Partition " << source_->key << " is copied from offset "
-            << manifest->end
-            << " on, because the object store has the earlier records";
+            << begin << " on, because the object store has the earlier records";
   // After an error, the log may be empty at its former start.
-  LowerHighWatermark(std::min(log_->facts().log_start, manifest->end));
-  ChangeLog([owner = owner_, manifest, from, removal](log::PartitionLog* log) {
+  LowerHighWatermark(std::min(log_->facts().log_start, begin));
+  ChangeLog([owner = owner_, begin, from, removal,
+             producers = permit->offset.has_value()
+                             ? permit->producers
+                             : manifest->producers](log::PartitionLog* log) {
     if (removal == replica::Removal::kSetAside)
       RETURN_IF_ERROR(owner->KeepBatches(
           *log, from,
           "neither the leader nor the object store has these records"));
-    return log->RestartWith(manifest->end, manifest->producers);
+    return log->RestartWith(begin, producers);
   });
 }
 

@@ -141,7 +141,8 @@ class FollowerRole final : private CopyEvents {
   void OnAgreed(const internal::v1::ReplicaMark& mark);
   void Truncate(const internal::v1::LogDivergence& divergence);
   void Restart(const internal::v1::RestartLog& restart);
-  // Begins again at the end of a manifest that reaches `least`.
+  // Begins again at the end of a manifest that reaches `least`, or earlier if
+  // the RestartPermit says so.
   void RestartAtRemoteEnd(Offset least);
   // Decides about the records from `begin` on, which the leader lacks.
   replica::Removal DecideFrom(Offset begin) const;

@@ -24,6 +24,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "broker/partition/pending_download.h"
+#include "broker/partition/restart_permit.h"
 #include "storage/log/partition_log.h"
 
 namespace barnabas::remote {
@@ -97,10 +98,10 @@ class RemoteTier {
   // Makes all callers that wait for a download repeat their reads.
   void WakeAll();
 
-  // Whether uploaded records may leave the disks, so that new replicas need not
-  // copy them.
+  // Whether uploaded records may leave the disks.
   bool evicts() const { return evicts_; }
   void set_evicts(bool evicts) { evicts_ = evicts; }
+  RestartPermit& restart_permit() { return restart_permit_; }
   // While a point is being written, compaction must not use later records (O6).
   Offset compaction_limit() const { return Offset(compaction_limit_.load()); }
   void LimitCompaction(Offset end = Offset(INT64_MAX)) {
@@ -132,6 +133,7 @@ class RemoteTier {
 
   std::atomic<bool> evicts_ = false;
   std::atomic<int64_t> compaction_limit_ = INT64_MAX;
+  RestartPermit restart_permit_;
 
   // It is taken before the lock of the partition's readers.
   mutable absl::Mutex mutex_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "broker/remote/chunk_uploader.h"
 #include "metadata/config/effective.h"
 #include "metadata/image/history.h"
 #include "metadata/image/image_diff.h"
@@ -99,10 +100,10 @@ void RemoteAgent::TickReplicas() {
       incomplete.push_back(std::move(partition));
     TieredReplica* const replica = Find(*key);
     if (replica == nullptr) continue;
-    const int uploads = slots_.uploads;
+    const int uploads = slots_.uploads.used();
     replica->Tick(image_, topics_.at(key->topic), cuts_.NeededOf(*key));
-    if (slots_.uploads > uploads) last_uploader_ = *key;
-    lag = std::max(lag, replica->Lag());
+    if (slots_.uploads.used() > uploads) last_uploader_ = *key;
+    lag = std::max(lag, replica->uploader().Lag());
   }
   restore_.Tick(incomplete);
   upload_lag_->Set(absl::ToDoubleSeconds(lag));
@@ -116,7 +117,10 @@ bool RemoteAgent::IsKeeper() const {
 
 void RemoteAgent::Tick() {
   TickReplicas();
-  if (context_.Now() >= check_at_) CheckStore();
+  if (check_.TryBegin()) CheckStore();
+  // Calls to a folder have no timeout, and eviction relies on the last check.
+  if (check_.RunningFor() > kCheckTimeout && check_.failures() == 0)
+    SetAccess(SilentStore());
   cuts_.Tick();
   context_.archive().reader().Tick();
   const bool keeps =
@@ -135,10 +139,10 @@ void RemoteAgent::Tick() {
 void RemoteAgent::CheckStore() {
   if (image_.remote_store().version() == 0) {
     if (has_tiered_topics_ && IsKeeper()) return ClaimStore();
+    check_.End(absl::OkStatus());
     return context_.Note("it cannot use the store " + context_.url,
                          absl::OkStatus());
   }
-  check_at_ = absl::InfiniteDuration();
   // A running broker never returns to older metadata, except by a recovery.
   const LogIndex recovered = image::RecoveredAt(image_);
   context_.archive().ReadCatalog(
@@ -165,10 +169,9 @@ void RemoteAgent::TryGiveUpStore() {
 }
 
 void RemoteAgent::ClaimStore() {
-  check_at_ = absl::InfiniteDuration();
   const auto end = [this](const absl::Status& status) {
     if (!status.ok()) return OnChecked(status);
-    check_at_ = context_.Now();
+    check_.End(status);
   };
   context_.archive().Mark(
       object::kIdentityName, [=, this](const absl::Status& marked) {
@@ -190,15 +193,18 @@ void RemoteAgent::ClaimStore() {
 }
 
 void RemoteAgent::OnChecked(const absl::Status& status) {
-  const bool foreign = CodeOf(status) == ErrorCode::kWrongIdentity;
   const absl::Duration interval =
       std::min(kCheckIntervalMax,
                absl::Milliseconds(
                    config::ClusterConfigOf(image_).remote_point_interval_ms()));
-  check_at_ =
-      context_.Now() + (status.ok() || (!has_tiered_topics_ && MayClaim(image_))
-                            ? interval
-                            : std::min(interval, absl::Seconds(1)));
+  check_.End(status, status.ok() || (!has_tiered_topics_ && MayClaim(image_))
+                         ? interval
+                         : std::min(interval, absl::Seconds(1)));
+  SetAccess(status);
+}
+
+void RemoteAgent::SetAccess(const absl::Status& status) {
+  const bool foreign = CodeOf(status) == ErrorCode::kWrongIdentity;
   context_.set_access(status);
   context_.Note("it cannot use the store " + context_.url,
                 has_tiered_topics_ ? status : absl::OkStatus(),

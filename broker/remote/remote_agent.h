@@ -19,6 +19,7 @@
 #include "broker/remote/remote_admin.h"
 #include "broker/remote/sweep.h"
 #include "broker/remote/tiered_replica.h"
+#include "broker/remote/work_schedule.h"
 
 namespace barnabas::broker {
 
@@ -26,6 +27,8 @@ class RemoteAgent {
  public:
   static constexpr absl::Duration kTick = absl::Milliseconds(100);
   static constexpr absl::Duration kCheckIntervalMax = absl::Seconds(10);
+  // The store counts as unusable while a check takes longer.
+  static constexpr absl::Duration kCheckTimeout = absl::Seconds(30);
 
   explicit RemoteAgent(RemoteDeps deps);
 
@@ -53,6 +56,7 @@ class RemoteAgent {
   // Lets a cluster without tiered topics replace a store that it cannot use.
   void TryGiveUpStore();
   void OnChecked(const absl::Status& status);
+  void SetAccess(const absl::Status& status);
 
   RemoteContext context_;
   TieredReplica::Slots slots_{.on_free = [this] { Wake(); }};
@@ -79,8 +83,7 @@ class RemoteAgent {
   // The replicas after this one get the next free upload first.
   TopicPartition last_uploader_;
   bool woken_ = false;
-  // It is infinite during a check.
-  absl::Duration check_at_;
+  WorkSchedule check_{context_.loop->clock()};
   // The recovery of the metadata whose history has the newest point.
   LogIndex compared_{-1};
 };

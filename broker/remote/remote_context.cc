@@ -52,6 +52,16 @@ absl::Status NotYet(const std::string& why) {
                    "check that all brokers run and are in sync");
 }
 
+absl::Status SilentStore() {
+  return MakeError(ErrorCode::kRemoteUnavailable, "the store does not answer",
+                   "check the store, its mount and the network");
+}
+
+absl::Duration TransferTimeout(int64_t bytes) {
+  constexpr int64_t kSlowBytesPerSecond = 256 * kKiB;
+  return absl::Seconds(20 + bytes / kSlowBytesPerSecond);
+}
+
 void RemoteContext::RunOnWorker(env::Task work) const {
   env::RunOnWorker(loop.get(), workers, absl::Milliseconds(20),
                    std::move(work));
@@ -59,7 +69,6 @@ void RemoteContext::RunOnWorker(env::Task work) const {
 
 void RemoteContext::Call(BrokerId broker, RemoteCall call, int64_t bytes,
                          const RemoteReply& done) const {
-  constexpr int64_t kSlowBytesPerSecond = 256 * kKiB;
   call.set_version(image().version().value());
   SubjectCall envelope;
   envelope.set_subject(SubjectCall::SUBJECT_REMOTE);
@@ -67,7 +76,7 @@ void RemoteContext::Call(BrokerId broker, RemoteCall call, int64_t bytes,
   envelope.set_once(true);
   envelope.set_body(call.SerializeAsString());
   const absl::Duration timeout =
-      absl::Seconds(bytes == 0 ? 3 : 20 + bytes / kSlowBytesPerSecond);
+      bytes == 0 ? absl::Seconds(3) : TransferTimeout(bytes);
   peers->CallSubject(
       std::move(envelope), timeout,
       On([broker, done](const absl::StatusOr<std::string>& body) {

@@ -70,6 +70,10 @@ inline bool MayClaim(const image::ClusterImage& image) {
 std::vector<BrokerId> UnfencedBrokers(const image::ClusterImage& image);
 // An error for a step that is repeated soon.
 absl::Status NotYet(const std::string& why);
+// An error for a call to the store that takes too long.
+absl::Status SilentStore();
+// Returns the time within which even a slow link transfers `bytes`.
+absl::Duration TransferTimeout(int64_t bytes);
 
 class RemoteContext : public RemoteDeps {
  public:

@@ -62,16 +62,11 @@ absl::StatusOr<std::optional<Agreement>> CompareFollower(
        .log_end = now.log_end,
        .tombstone_floor = tombstone_floor},
       EndOfEpochFor(*log, now.remote, follower.last_epoch));
-  // The follower needs evicted records, or is new and may leave them out.
+  // The follower needs evicted records. It decides where it begins instead.
   const bool evicted =
       now.log_start < now.local_start &&
       comparison.result == replica::LogComparison::Result::kRestart;
-  const bool is_new = follower.last_epoch == kNoLeaderEpoch &&
-                      follower.log_end <= now.log_start &&
-                      partition.tier().evicts() &&
-                      partition.tier().manifest() != nullptr;
-  if (now.remote.HasRecords() && begin <= now.remote.end &&
-      (evicted || is_new)) {
+  if (now.remote.HasRecords() && begin <= now.remote.end && evicted) {
     answer->mutable_restart()->set_remote_end(
         std::max(begin, now.log_start.Next()).value());
     return std::nullopt;

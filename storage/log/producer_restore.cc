@@ -321,4 +321,16 @@ absl::StatusOr<std::vector<ProducerEntry>> ReadFirstProducers(
   return std::move(first->entries);
 }
 
+std::optional<std::vector<ProducerEntry>> FindProducersAt(
+    env::FileSystem* files, const std::string& directory, Offset offset) {
+  auto found = ReadUsableSnapshot({files, directory, {}, offset}, offset);
+  if (!found.has_value()) {
+    const auto first =
+        ReadSmallFile(files, JoinPath(directory, kFirstProducersName));
+    found = DecodeSnapshot(first.value_or(std::nullopt).value_or(""));
+  }
+  if (!found.has_value() || found->offset != offset) return std::nullopt;
+  return std::move(found->entries);
+}
+
 }  // namespace barnabas::log

@@ -78,6 +78,11 @@ absl::Status WriteFirstProducers(env::FileSystem* files,
 absl::StatusOr<std::vector<ProducerEntry>> ReadFirstProducers(
     env::FileSystem* files, const std::string& directory, Offset offset);
 
+// Returns the producers of the records below `offset`, or nullopt unless an
+// intact file of the log has them for exactly this offset. Thread-safe.
+std::optional<std::vector<ProducerEntry>> FindProducersAt(
+    env::FileSystem* files, const std::string& directory, Offset offset);
+
 }  // namespace barnabas::log
 
 #endif  // BARNABAS_STORAGE_LOG_PRODUCER_RESTORE_H_

@@ -12,6 +12,8 @@
 namespace barnabas::remote {
 namespace {
 
+constexpr char kWrongUploadPayload[] = "barnabas/wrong-upload";
+
 Offset StableEndOf(const ReplicaView& view) {
   return view.log->StableEnd(view.high_watermark).end;
 }
@@ -40,6 +42,10 @@ const char* FindObjection(const ReplicaView& witness, const Proposal& proposal,
 
 }  // namespace
 
+bool IsWrongUpload(const absl::Status& status) {
+  return status.GetPayload(kWrongUploadPayload).has_value();
+}
+
 void Uploads::Run(const std::shared_ptr<Job>& job,
                   absl::AnyInvocable<absl::Status()> step) {
   const bool accepted =
@@ -66,8 +72,10 @@ absl::Status Uploads::Build(const ReplicaView& view, const ExtensionPlan& plan,
   return absl::OkStatus();
 }
 
-void Uploads::Write(const ReplicaView& leader, uint64_t attempt, Done done) {
-  const auto job = std::make_shared<Job>(Job{std::move(done)});
+void Uploads::Write(const ReplicaView& leader, uint64_t attempt, Done done,
+                    Named named) {
+  const auto job =
+      std::make_shared<Job>(Job{std::move(done), std::move(named)});
   Run(job, [this, job, leader, attempt] {
     const ExtensionPlan plan{{leader.version, attempt},
                              leader.start,
@@ -102,9 +110,13 @@ void Uploads::PutAll(const std::shared_ptr<Job>& job) const {
         lock.Release();
         status.ok() ? job->done(job->outcome) : job->done(status);
       };
-  for (NewObject& each : job->objects)
-    options_.store->Put(each.ref.NameIn(job->outcome.manifest->key),
-                        std::move(each.bytes), done);
+  std::vector<std::string> names;
+  names.reserve(job->objects.size());
+  for (const NewObject& each : job->objects)
+    names.push_back(each.ref.NameIn(job->outcome.manifest->key));
+  if (job->named != nullptr) job->named(names);
+  for (size_t i = 0; i < names.size(); ++i)
+    options_.store->Put(names[i], std::move(job->objects[i].bytes), done);
 }
 
 void Uploads::Check(const ReplicaView& witness, const Proposal& proposal,
@@ -144,12 +156,14 @@ void Uploads::CompareFrom(const std::shared_ptr<Job>& job, size_t index,
       [=, this](const object::Download& found) {
         if (!found.ok()) return job->done(found.status());
         if (*found != expected) {
-          return job->done(
+          absl::Status wrong =
               MakeError(ErrorCode::kRemoteUnavailable,
                         absl::StrCat("the new object ", name,
                                      found->has_value() ? " has wrong bytes"
                                                         : " is missing"),
-                        "check that all brokers use the same store"));
+                        "check that all brokers use the same store");
+          wrong.SetPayload(kWrongUploadPayload, {});
+          return job->done(wrong);
         }
         CompareFrom(job, index, position + kComparedBytesMax);
       });

@@ -7,8 +7,8 @@
 //
 // Any thread may call it. Logs are read on `workers`, and callbacks run there
 // or on a thread of the store. Both must stop before this object is destroyed.
-// A call holds one chunk in memory, and the caller limits their number. After
-// an error, the leader begins again with a new `attempt`.
+// A call holds one chunk in memory, and the caller limits their number. Each
+// Write needs a new `attempt`, but a proposal may be checked many times.
 #ifndef BARNABAS_STORAGE_REMOTE_UPLOADS_H_
 #define BARNABAS_STORAGE_REMOTE_UPLOADS_H_
 
@@ -16,6 +16,8 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "storage/env/clock.h"
@@ -50,6 +52,10 @@ struct Proposal {
   ObjectRef manifest;
 };
 
+// Returns true if Uploads::Check has failed with `status` because an object is
+// missing or has wrong bytes.
+bool IsWrongUpload(const absl::Status& status);
+
 class Uploads {
  public:
   static constexpr int64_t kComparedBytesMax = 8 * kMiB;
@@ -69,12 +75,15 @@ class Uploads {
     int64_t bytes = 0;
   };
   using Done = std::function<void(const absl::StatusOr<Outcome>&)>;
+  using Named = std::function<void(std::vector<std::string>)>;
 
   explicit Uploads(const Options& options) : options_(options) {}
 
   // Returns NOTHING_TO_CHANGE if neither the start nor the last stable offset
-  // has passed the manifest.
-  void Write(const ReplicaView& leader, uint64_t attempt, Done done);
+  // has passed the manifest. `named` gets the names of the objects before the
+  // first one is sent.
+  void Write(const ReplicaView& leader, uint64_t attempt, Done done,
+             Named named = nullptr);
   // Returns VERSION_MISMATCH if the witness cannot confirm the proposal at
   // present, CORRUPT_LOG if the two logs differ, and REMOTE_UNAVAILABLE if the
   // store does not have the right bytes.
@@ -83,6 +92,7 @@ class Uploads {
  private:
   struct Job {
     Done done;
+    Named named = nullptr;
     Outcome outcome = {};
     std::vector<NewObject> objects = {};
   };

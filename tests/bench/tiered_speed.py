@@ -206,11 +206,10 @@ class Bench(contextlib.ExitStack):
     def replica(self, side):
         with self._barnabas() as (_, nodes):
             nodes.cli('topic create large -p 1 -r 1 ' + flags(
-                [EVICTS[0], 'local.retention.ms=1d'] * (side == 'tiered')))
+                EVICTS * (side == 'tiered')))
             self._fill(nodes.bootstrap('kafka'), 'large', self.replica_records)
-            nodes.wait_for('the uploads', lambda: side == 'plain' or int(
-                nodes.partitions('large')[0].get('remoteEnd', 0)) >
-                self.replica_records - (65 << 10))
+            if side == 'tiered':
+                nodes.await_eviction('large')
             first = nodes.partitions('large')[0]['partition']['leader']
             machine.settle()
             begin = time.monotonic()

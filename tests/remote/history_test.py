@@ -115,9 +115,11 @@ class FaultsTest(SharedCluster):
 
     def test_a_trim_reaches_followers_that_have_evicted_less(self):
         nodes = self.nodes
-        nodes.cli(f'topic create uneven -p 1 -r 1 {TIERED} -c segment.ms=1s '
-                  '-c local.retention.ms=1d')
-        nodes.run('seq 9 | barnabas produce uneven')
+        nodes.cli(f'topic create uneven -p 1 -r 1 {EVICTING} -c segment.ms=1s')
+        nodes.run('seq 3 | barnabas produce uneven')
+        nodes.await_eviction('uneven')
+        nodes.cli('topic alter uneven -c local.retention.ms=1d --yes')
+        nodes.run('seq 4 9 | barnabas produce uneven')
         nodes.wait_for('a chunk', lambda: '9' == nodes.partitions(
             'uneven')[0].get('remoteEnd'))
         old = nodes.partitions('uneven')[0]['partition']['leader']

@@ -616,6 +616,7 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     if (groups_ != nullptr) groups_->Heal();
     if (transactions_ != nullptr) transactions_->Heal();
     if (queues_ != nullptr) queues_->Heal();
+    if (tiered_ != nullptr) tiered_->HealForMoves();
     CheckLiveness();
     CheckRepaired();
     // Until here, the store may be away.

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/archive/restore_plan.h"
+#include "broker/remote/replica_restart.h"
 
 namespace barnabas::sim {
 
@@ -90,6 +91,18 @@ void TieredWorkload::Step() {
           *broker, partition,
           broker.get() == reader ? decisions_.Draw(0, 100) : 100);
   }
+}
+
+void TieredWorkload::HealForMoves() {
+  deps_.replicas->image().ForEachTopic([this](const image::TopicState& topic) {
+    for (const image::PartitionState& state : topic.partitions) {
+      for (const BrokerId id : state.adding) {
+        if (broker::MustReadStore(state, id)) store_.away = false;
+      }
+    }
+  });
+  if (store_.away)
+    deps_.loop->After(absl::Seconds(1), [this] { HealForMoves(); });
 }
 
 void TieredWorkload::Heal() {

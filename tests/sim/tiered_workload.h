@@ -30,6 +30,9 @@ class TieredWorkload {
   v1::AlterConfigRequest Settings() const;
   void OnTask();
   void Step();
+  // From now on, the store returns as soon as a move may need it. Repairs must
+  // end without it.
+  void HealForMoves();
   void Heal();
   // Call it repeatedly after Heal. Returns what is still missing, or an empty
   // text.

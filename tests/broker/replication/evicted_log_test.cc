@@ -38,6 +38,8 @@ class EvictedLogTest : public testing::Test {
     for (const int32_t broker : {1, 2, 3}) {
       cluster_.PartitionOn(broker)->tier().Set({.manifest = manifest});
       cluster_.PartitionOn(broker)->tier().set_evicts(true);
+      cluster_.PartitionOn(broker)->tier().restart_permit().Grant(
+          {}, absl::InfiniteDuration());
     }
     cluster_.RunFor(absl::Seconds(1));
   }
