@@ -35,6 +35,13 @@ bool HasBackups(const archive::Point& point) {
                      archive::HasRecords);
 }
 
+bool HaveSameBundles(const archive::Point& a, const archive::Point& b) {
+  return std::equal(a.bundles().begin(), a.bundles().end(), b.bundles().begin(),
+                    b.bundles().end(), [](const auto& x, const auto& y) {
+                      return x.name() == y.name();
+                    });
+}
+
 std::string NameOfCut(const image::ClusterImage& image, const Cut& cut) {
   return absl::StrCat(image.FindTopic(archive::KeyOf(cut).topic)->name, ":",
                       cut.partition());
@@ -86,7 +93,10 @@ void PointKeeper::Tick(bool is_keeper) {
         const absl::Status owned = catalog.ok()
                                        ? catalog->CheckOwner(context_->image())
                                        : catalog.status();
-        owned.ok() ? Begin() : End(owned);
+        if (!owned.ok()) return End(owned);
+        abandoned_.Settle([this](const absl::Status& settled) {
+          settled.ok() ? Begin() : End(settled);
+        });
       });
 }
 
@@ -106,6 +116,7 @@ void PointKeeper::Begin() {
           << point.status().message();
       previous_ = point.value_or(std::make_shared<archive::Point>());
       previous_name_ = name;
+      own_entries_ = 0;
       Begin();
     });
   }
@@ -162,7 +173,8 @@ void PointKeeper::Collect(Step step) {
 
 void PointKeeper::OnCut() {
   const absl::Status planned = Plan(attempt_->before);
-  if (!planned.ok() || IsUnchanged()) return End(planned);
+  if (!planned.ok() || (attempt_->uploads.empty() && IsUnchanged()))
+    return End(planned);
   context_->ProposeStore(
       attempt_->before.remote_store(),
       [this](const absl::StatusOr<image::ClusterImage>& after) {
@@ -271,8 +283,9 @@ void PointKeeper::PlanPieces(const image::PartitionState& state,
 bool PointKeeper::IsUnchanged() const {
   // The previous point has added two entries to the metadata.
   const auto& cuts = attempt_->point.partitions();
-  return attempt_->before.version().value() == previous_->base_version() + 2 &&
-         attempt_->uploads.empty() && !missing_.contains(previous_name_) &&
+  return attempt_->before.version().value() ==
+             previous_->base_version() + 2 + own_entries_ &&
+         !missing_.contains(previous_name_) &&
          std::equal(cuts.begin(), cuts.end(), previous_->partitions().begin(),
                     previous_->partitions().end(),
                     [](const Cut& a, const Cut& b) {
@@ -283,6 +296,7 @@ bool PointKeeper::IsUnchanged() const {
 }
 
 void PointKeeper::UploadBundles() {
+  abandoned_.OnUploading(attempt_->after.remote_store().version());
   const auto upload = [this](size_t i, const archive::Done& done) {
     const auto& [broker, wanted] =
         *std::next(attempt_->uploads.begin(), static_cast<ptrdiff_t>(i));
@@ -304,7 +318,10 @@ void PointKeeper::UploadBundles() {
                                         ? FromProto(answer->omission())
                                         : answer.status();
           attempt_->lack.Update(lack);
-          if (!lack.ok() && failures_ < kAttemptsBeforePartial)
+          // Another attempt would leave the bundles of the other leaders
+          // behind.
+          if (!lack.ok() && failures_ < kAttemptsBeforePartial &&
+              !abandoned_.DeletionsFail())
             return done(lack);
           if (!answer.ok()) return done(absl::OkStatus());
           for (const Cut& each : answer->partitions()) {
@@ -339,6 +356,9 @@ void PointKeeper::Write() {
   archive::DropUnusedBundles(&point);
   CHECK(archive::IsValid(point))
       << "O5: a point keeps the bundles of its pieces";
+  // No sweep deletes partial points while their cause lasts.
+  if (!attempt.lack.ok() && IsUnchanged() && HaveSameBundles(point, *previous_))
+    return End(absl::OkStatus());
   point.set_base_version(attempt.before.version().value());
   point.set_image(image::SnapshotBytes(attempt.after));
   std::string bytes = point.SerializeAsString();
@@ -354,10 +374,12 @@ void PointKeeper::Write() {
   store.set_point(name.ToString());
   store.clear_source();
   if (name.complete) store.set_complete_ms(name.time_ms);
-  context_->archive().Put(
-      store.point(), std::move(bytes), [this, store](const absl::Status& put) {
+  abandoned_.Write(
+      store.point(), point, std::move(bytes),
+      [this, store](const absl::Status& put) {
         if (!put.ok()) return End(put);
         context_->ProposeStore(store, [this, store](const auto& committed) {
+          abandoned_.OnCommit(committed.status(), attempt_->lack.ok());
           if (committed.ok()) {
             previous_name_ = store.point();
             previous_ =
@@ -372,6 +394,9 @@ void PointKeeper::End(const absl::Status& status) {
   CHECK(attempt_ != nullptr) << "each attempt ends once";
   const std::unique_ptr<Attempt> attempt = std::move(attempt_);
   ended_ = context_->Now();
+  if (const int64_t version = attempt->after.remote_store().version())
+    own_entries_ =
+        archive::StampOf(previous_name_) == version ? 0 : own_entries_ + 1;
   failures_ = status.ok() ? 0 : failures_ + 1;
   context_->Note(kPointProblem, status.ok() ? attempt->lack : status);
   if (status.ok() && attempt->lack.ok()) current_ms_ = attempt->time_ms;

@@ -19,6 +19,7 @@
 #include <set>
 #include <string>
 
+#include "broker/remote/abandoned_points.h"
 #include "broker/remote/remote_context.h"
 
 namespace barnabas::broker {
@@ -67,6 +68,7 @@ class PointKeeper {
   void PlanPieces(const image::PartitionState& state,
                   const archive::Cut* previous, int64_t lag_max_ms,
                   archive::Cut* cut);
+  // Returns true if the metadata and the cuts are those of the previous point.
   bool IsUnchanged() const;
   void UploadBundles();
   void Write();
@@ -84,7 +86,10 @@ class PointKeeper {
   std::string previous_name_;
   std::shared_ptr<const archive::Point> previous_ =
       std::make_shared<archive::Point>();
+  // The metadata entries of this keeper's attempts since the previous point.
+  int64_t own_entries_ = 0;
   std::unique_ptr<Attempt> attempt_;
+  AbandonedPoints abandoned_{context_};
 };
 
 }  // namespace barnabas::broker
