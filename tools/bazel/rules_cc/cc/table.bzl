@@ -244,7 +244,9 @@ BUNDLES = {
             "broker/kafka/api/transactions.cc",
             "broker/relay",
             "broker/remote/bundle_writer.cc",
+            "broker/remote/chunk_uploader.cc",
             "broker/remote/log_restore.cc",
+            "broker/remote/replica_context.cc",
             "broker/remote/tiered_replica.cc",
         ]),
         _small([
@@ -392,6 +394,7 @@ TEST_PROGRAMS = {
         "tests/broker/partition:threads_test",
         "tests/broker/queue:queue_test",
         "tests/broker/relay:relay_test",
+        "tests/broker/remote:remote_test",
         "tests/broker/replication:replication_test",
         "tests/broker/transaction:transaction_test",
         "tests/client/group:membership_test",
