@@ -23,8 +23,8 @@
 //                 their logs may have markers
 //             10: access rules, users, roles and quotas. Brokers call each
 //                 other only on their peer listeners
-//             11: safeguards that all nodes must know; docs/upgrade.md lists
-//                 them
+//             11: safeguards that all nodes must know;
+//                 docs/reference/feature-levels.md lists them
 //             12: schemas, and ACLs of their subjects
 //             13: mirrors
 //             14: settings of groups. Members with different protocols and
@@ -32,6 +32,8 @@
 //             15: queues and their settings
 //             16: automatic moves, pinned partitions and leaving brokers
 //             17: manifests and points in an object store
+//             18: safeguards for the last copy of a record. A copied topic
+//                 stores the epoch of its source, and the missed offsets
 //
 // A feature has level 1 until it is raised, and a node that lists no features
 // supports level 1.
@@ -82,8 +84,10 @@ inline constexpr int32_t kQueuesLevel = 15;
 inline constexpr int32_t kBalanceLevel = 16;
 // The level that tiered storage requires.
 inline constexpr int32_t kRemoteLevel = 17;
+// The level that the safeguards for the last copy of a record require.
+inline constexpr int32_t kLastCopyLevel = 18;
 // The level of new clusters, and the highest one.
-inline constexpr int32_t kReleasedLevel = 17;
+inline constexpr int32_t kReleasedLevel = 18;
 
 using FeatureRanges = std::vector<FeatureRange>;
 using FeatureRangeList =
