@@ -85,6 +85,8 @@ class LeaderFeed final : public FollowerStream,
   explicit LeaderFeed(Deps deps) : deps_(std::move(deps)) {}
 
   absl::Status OnMessage(const grpc::ByteBuffer& message);
+  // A part of the follower's next message has arrived. Call it on the loop.
+  void OnProgress() { last_received_ = deps_.loop->clock().Monotonic(); }
   // Checks that the follower is not silent and sends heartbeats. Call it every
   // kHeartbeat.
   absl::Status OnTick();

@@ -49,8 +49,8 @@ struct Receiver {
   }
 };
 
-// The receivers of a stream, and the credit that it returns. gRPC's threads
-// pass batches on through it.
+// The receivers of a stream, and the credit that it returns. The receiving
+// thread passes batches on through it.
 class Routes final : public rpc::ByteStreamTap,
                      public std::enable_shared_from_this<Routes> {
  public:
@@ -59,6 +59,7 @@ class Routes final : public rpc::ByteStreamTap,
       : on_credit_(std::move(on_credit)) {}
 
   bool Take(grpc::ByteBuffer* message) override;
+  void OnProgress() override { received_ = true; }
 
   // Returns the bytes of batches that were released since the last call.
   int64_t TakeReturned() { return returned_bytes_.exchange(0); }
@@ -78,10 +79,7 @@ class Routes final : public rpc::ByteStreamTap,
     return found->second;
   }
   // Whether anything has arrived since the last call.
-  bool TakeReceived() {
-    absl::MutexLock lock(&mutex_);
-    return std::exchange(received_, false);
-  }
+  bool TakeReceived() { return received_.exchange(false); }
 
  private:
   // Lives as long as the memory of received batches, whoever holds them.
@@ -105,10 +103,10 @@ class Routes final : public rpc::ByteStreamTap,
 
   const std::function<void()> on_credit_;
   std::atomic<int64_t> returned_bytes_{0};
+  std::atomic<bool> received_ = false;
 
   mutable absl::Mutex mutex_;
   absl::flat_hash_map<uint32_t, Receiver> receivers_ ABSL_GUARDED_BY(mutex_);
-  bool received_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 bool Routes::Take(grpc::ByteBuffer* message) {
@@ -117,10 +115,7 @@ bool Routes::Take(grpc::ByteBuffer* message) {
   frame.Clear();
   std::optional<rpc::Received<rpc::PayloadView>> payload =
       rpc::ReadPayloadFrame(*message, &frame);
-  {
-    absl::MutexLock lock(&mutex_);
-    received_ = true;
-  }
+  received_ = true;
   if (!payload.has_value()) return false;
   const env::TaskGroup group;
   const auto credit =

@@ -43,6 +43,9 @@ class ByteStreamTap {
   // OnMessage. Called one at a time, in order. May be called shortly after the
   // ByteStream was destroyed.
   virtual bool Take(grpc::ByteBuffer* message) = 0;
+  // A part of the next message has arrived, so the peer is not silent. gRPC
+  // cannot report this; other transports may call it on any thread.
+  virtual void OnProgress() {}
 };
 
 class ByteStream {
