@@ -11,11 +11,10 @@ import contextlib
 import random
 import re
 import select
-import socket
-import socketserver
 import threading
 
-HOST = '127.0.0.1'
+from harness.proxy import Proxy
+
 # The API key of Kafka's EndTxn, after the length of a request.
 END_TXN = b'\x00\x1a'
 # The shares of the requests that are disturbed.
@@ -31,10 +30,23 @@ def _forms_of(host, port):
             host.encode() + b'\x18' + varint, f'{host}:{port}'.encode())
 
 
-class Proxies:
+class _BrokerProxy(Proxy):
+    def __init__(self, address, proxies):
+        super().__init__([address])
+        self._proxies = proxies
+
+    def on_request(self, connection, data):
+        self._proxies.pass_on(data, connection)
+
+    def on_response(self, connection, data):
+        super().on_response(connection, self._proxies.with_own_addresses(data))
+
+
+class Proxies(contextlib.ExitStack):
     """Serves inside of `with`. `id_pattern` finds the transactional ids."""
 
     def __init__(self, addresses, id_pattern, seed):
+        super().__init__()
         self.proxy_of = {}
         # By transactional id: requests that have arrived late, those of them
         # that were EndTxn, and lost answers.
@@ -46,49 +58,22 @@ class Proxies:
         self._random = random.Random(seed)
         self._passed = collections.Counter()
         self._changed = threading.Condition()
-        self._servers = []
         self._replacements = []
         for address in addresses:
             host, port = address.rsplit(':', 1)
-            server = socketserver.ThreadingTCPServer(
-                (HOST, 0), lambda client, *_, broker=(host, int(port)): (
-                    self._serve(client, broker)))
-            server.daemon_threads = True
-            self._servers.append(server)
-            own = server.server_address[1]
-            self.proxy_of[address] = f'{HOST}:{own}'
+            proxy = self.enter_context(_BrokerProxy(address, self))
+            self.proxy_of[address] = proxy.address
             self._replacements += zip(_forms_of(host, int(port)),
-                                      _forms_of(host, own), strict=True)
+                                      _forms_of(host, proxy.port), strict=True)
 
-    def __enter__(self):
-        for server in self._servers:
-            threading.Thread(target=server.serve_forever, daemon=True).start()
-        return self
+    def with_own_addresses(self, data):
+        for old, new in self._replacements:
+            data = data.replace(old, new)
+        return data
 
-    def __exit__(self, *_):
-        for server in self._servers:
-            server.shutdown()
-            server.server_close()
-
-    def _serve(self, client, address):
-        with contextlib.suppress(ConnectionError), socket.create_connection(
-                address) as broker:
-            for side in (client, broker):
-                side.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            while True:
-                for side in select.select([client, broker], [], [])[0]:
-                    data = side.recv(1 << 18)
-                    if not data:
-                        return
-                    if side is broker:
-                        for old, new in self._replacements:
-                            data = data.replace(old, new)
-                        client.sendall(data)
-                    elif not self._pass_on(data, client, broker):
-                        return
-
-    def _pass_on(self, data, client, broker):
-        """Returns False if the connection has ended."""
+    def pass_on(self, data, connection):
+        """Sends a request to the broker, at once or late."""
+        broker = connection.server
         found = self._id_pattern.search(data)
         ends = data[4:6] == END_TXN
         if not found or not self.disturbs or self._random.random() > (
@@ -97,9 +82,9 @@ class Proxies:
             with self._changed:
                 self._passed[found and found[0].decode()] += 1
                 self._changed.notify_all()
-            return True
+            return
         name = found[0].decode()
-        client.shutdown(socket.SHUT_RDWR)
+        connection.cut()
         with self._changed:
             if self._random.random() < 0.2:
                 self.lost[name] += 1
@@ -112,4 +97,4 @@ class Proxies:
         broker.sendall(data)
         # A broker may drop the request of a connection that has ended.
         select.select([broker], [], [], DELAY_S_MAX)
-        return False
+        raise ConnectionAbortedError

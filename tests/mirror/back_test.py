@@ -3,14 +3,13 @@
 import contextlib
 import itertools
 import random
-import socket
-import socketserver
 import struct
 import threading
 import unittest
 
 import sources
 from harness.commands import PATIENCE_S, wait_for
+from harness.proxy import Proxy
 from mirrors import Mirror
 from sides import Side, numbered, send
 
@@ -28,55 +27,53 @@ def read_frame(stream):
     return size + stream.read(int.from_bytes(size, 'big'))
 
 
-class Relay(socketserver.ThreadingTCPServer):
+class Relay(Proxy):
     """Forwards to a source of one broker, but holds one request."""
 
-    daemon_threads = True
-
     def __init__(self, source, held_number, held_key):
-        super().__init__(('127.0.0.1', 0), socketserver.BaseRequestHandler)
-        self._port = int(source.address.split(':')[1])
+        super().__init__([source.address])
+        self._source_port = int(source.address.split(':')[1])
         self._left = itertools.count(held_number - 1, -1)
         self._key = held_key
         self._passes = False
         self._released = threading.Event()
-        self.address = f'127.0.0.1:{self.server_address[1]}'
         # Sends the held request to the source, and returns its response.
         self.deliver = None
-        threading.Thread(target=self.serve_forever, args=[0.02]).start()
 
     def __exit__(self, *_):
         self.release()
-        self.shutdown()
-        self.server_close()
+        super().__exit__()
 
     def release(self, passes=False):
         """Closes the connection of the held request, unless it `passes`."""
         self._passes |= passes
         self._released.set()
 
-    def finish_request(self, request, _):
-        with (contextlib.suppress(ConnectionError),
-              socket.create_connection(('127.0.0.1', self._port)) as broker,
-              request.makefile('rb') as requests,
-              broker.makefile('rb') as responses):
-            def exchange():
-                broker.sendall(frame)
+    def on_request(self, connection, data):
+        data = connection.kept + data
+        while len(data) >= (size := 4 + int.from_bytes(data[:4], 'big')):
+            self._answer(connection, data[:size])
+            data = data[size:]
+        connection.kept = data
+
+    def _answer(self, connection, frame):
+        def exchange():
+            connection.server.sendall(frame)
+            with connection.server.makefile('rb') as responses:
                 return read_frame(responses)
 
-            while frame := read_frame(requests):
-                key, = struct.unpack_from('>h', frame, 4)
-                if key == self._key and next(self._left) == 0:
-                    self.deliver = exchange
-                    self._released.wait()
-                    if not self._passes:
-                        return
-                response = exchange()
-                if key in (METADATA, FIND_COORDINATOR):
-                    response = response.replace(*(
-                        b'127.0.0.1' + struct.pack('>i', port)
-                        for port in (self._port, self.server_address[1])))
-                request.sendall(response)
+        key, = struct.unpack_from('>h', frame, 4)
+        if key == self._key and next(self._left) == 0:
+            self.deliver = exchange
+            self._released.wait()
+            if not self._passes:
+                raise ConnectionAbortedError
+        response = exchange()
+        if key in (METADATA, FIND_COORDINATOR):
+            response = response.replace(*(
+                b'127.0.0.1' + struct.pack('>i', port)
+                for port in (self._source_port, self.port)))
+        connection.client.sendall(response)
 
 
 def without_offsets(records):

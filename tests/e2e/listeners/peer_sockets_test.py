@@ -3,17 +3,15 @@
 import collections
 import contextlib
 import pathlib
-import select
 import socket
-import socketserver
 import ssl
 import struct
 import subprocess
 import sys
-import threading
 import unittest
 
 from harness.commands import wait_for
+from harness.proxy import Proxy
 from tls_cluster import HOST, PATIENCE_S, Cluster
 
 PREFACE = b'BARNABAS REPLICATION 1\r\n\r\n'
@@ -21,42 +19,32 @@ LEADER = 100
 VALUE = 'a visible value ' * 20000
 
 
-class Relay(socketserver.ThreadingTCPServer):
+class Relay(Proxy):
     """Stands before a peer listener, and keeps what each protocol returns."""
-    daemon_threads = True
 
     def __init__(self, port):
-        super().__init__((HOST, 0), None)
-        self.port = port
+        super().__init__([f'{HOST}:{port}'])
         # What happens to a plain socket: 'pass', 'close' or 'ignore'.
         self.policy = 'pass'
         self.returned = collections.defaultdict(bytearray)
-        self.connections = collections.defaultdict(list)
-        threading.Thread(target=self.serve_forever, daemon=True).start()
+        self._opened = collections.defaultdict(list)
 
-    def finish_request(self, request, client_address):
-        # A broker may close either connection at any time.
-        with contextlib.suppress(ConnectionError):
-            plain = request.recv(1, socket.MSG_PEEK) == PREFACE[:1]
-            if plain and self.policy != 'pass':
-                while self.policy == 'ignore' and request.recv(4096):
-                    pass
-                return
-            protocol = 'socket' if plain else 'call'
-            self.connections[protocol].append(request)
-            with socket.create_connection((HOST, self.port)) as server:
-                while True:
-                    source = select.select([request, server], [], [])[0][0]
-                    if not (data := source.recv(65536)):
-                        return
-                    if source is server:
-                        self.returned[protocol] += data
-                    (request if source is server else server).sendall(data)
+    def on_request(self, connection, data):
+        if not connection.label:
+            connection.label = 'socket' if data[0] == PREFACE[0] else 'call'
+            self._opened[connection.label].append(connection)
+        if connection.label == 'call' or self.policy == 'pass':
+            super().on_request(connection, data)
+        elif self.policy == 'close':
+            raise ConnectionAbortedError
+
+    def on_response(self, connection, data):
+        self.returned[connection.label] += data
+        super().on_response(connection, data)
 
     def cut(self, protocol='socket'):
-        for each in self.connections.pop(protocol, []):
-            with contextlib.suppress(OSError):
-                each.shutdown(socket.SHUT_RDWR)
+        for each in self._opened.pop(protocol, []):
+            each.cut()
 
 
 class PlaintextTest(unittest.TestCase):
@@ -67,11 +55,11 @@ class PlaintextTest(unittest.TestCase):
         cls.cluster = Cluster(sys.argv[1:4], 3, controllers=1)
         cls.addClassCleanup(cls.cluster.close)
         cls.cluster.start_all(cls.mode)
-        cls.relay = Relay(cls.cluster.port(LEADER, 'peer'))
-        cls.addClassCleanup(cls.relay.shutdown)
+        cls.relay = cls.enterClassContext(
+            Relay(cls.cluster.port(LEADER, 'peer')))
         cls.cluster.restart(
             LEADER, cls.mode,
-            f'listeners.peer.advertised={HOST}:{cls.relay.server_address[1]}')
+            f'listeners.peer.advertised={cls.relay.address}')
         cls.cluster.ask('topic', 'create', 't', '-p', '3', '-r', '3', '-c',
                         'min.insync.replicas=3')
 
@@ -108,7 +96,7 @@ class PlaintextTest(unittest.TestCase):
     def expect_refused(self, first, cause, context):
         with contextlib.ExitStack() as stack:
             stream = stack.enter_context(socket.create_connection(
-                (HOST, self.relay.port), PATIENCE_S))
+                (HOST, self.cluster.port(LEADER, 'peer')), PATIENCE_S))
             stream.sendall(PREFACE)
             with contextlib.suppress(ssl.SSLError, ConnectionError):
                 if context:
@@ -131,6 +119,30 @@ class TlsTest(PlaintextTest):
         self.expect_refused(b'\0\0\0\5guess', 'plaintext', None)
         self.expect_refused(b'\0\0\0\5guess', 'no certificate',
                             self.cluster.context_of(''))
+
+
+class SlowLinkTest(unittest.TestCase):
+    def test_a_batch_may_take_longer_than_the_silence_of_a_stream(self):
+        cluster = Cluster(sys.argv[1:4], 2, controllers=1)
+        self.addCleanup(cluster.close)
+        cluster.start_all('')
+        relay = self.enterContext(Relay(cluster.port(LEADER, 'peer')))
+        cluster.restart(LEADER, '',
+                        f'listeners.peer.advertised={relay.address}')
+        cluster.ask('topic', 'create', 't', '-p', '2', '-r', '2', '-c',
+                    'min.insync.replicas=2')
+        value = 3 * VALUE
+        relay.rate = len(value) // 3
+        for policy in ('pass', 'close'):
+            relay.policy = policy
+            relay.returned.clear()
+            for record in ('short', value):
+                for partition in '01':
+                    cluster.run('produce', 't', '--partition', partition,
+                                *cluster.access(), feed=record + '\n')
+            self.assertTrue(any(len(data) > len(value)
+                                for data in relay.returned.values()))
+            self.assertNotIn('has been silent', cluster.log(LEADER + 1))
 
 
 class HangingWriteTest(unittest.TestCase):
