@@ -14,6 +14,7 @@
 #include "broker/cluster/applied_waiters.h"
 #include "client/rpc/byte_stream.h"
 #include "client/rpc/frame_codec.h"
+#include "client/rpc/transfer_time.h"
 #include "metadata/image/cluster_delta.h"
 #include "metadata/image/image_diff.h"
 #include "metadata/image/snapshot_bytes.h"
@@ -61,7 +62,7 @@ class StreamFollower final : public MetadataFollower,
 
  private:
   void Dial();
-  void Watch();
+  void Watch(absl::Duration timeout);
   void CancelTimers();
   absl::Status Take(const internal::v1::FollowMetadataResponse& response);
   absl::Status TakePiece(const internal::v1::ImagePiece& piece);
@@ -127,24 +128,24 @@ void StreamFollower::Dial() {
   request.set_begin(image().version().Next().value());
   stream_->Write(rpc::WriteMessage(request));
   stream_->CloseWrites();
-  Watch();
+  Watch(kSilenceMax);
 }
 
-void StreamFollower::Watch() {
+void StreamFollower::Watch(absl::Duration timeout) {
   if (watch_timer_ != 0) deps_.loop->Cancel(watch_timer_);
-  watch_timer_ = deps_.loop->After(kSilenceMax, [this] {
+  watch_timer_ = deps_.loop->After(timeout, [this, timeout] {
     watch_timer_ = 0;
     LOG(WARNING) << "No metadata from controller " << endpoint_ << " for "
-                 << kSilenceMax << "; reconnecting.";
+                 << timeout << "; reconnecting.";
     stream_->Cancel();
   });
 }
 
 void StreamFollower::OnMessage(grpc::ByteBuffer message) {
   if (refused_) return;
-  Watch();
   internal::v1::FollowMetadataResponse response;
   absl::Status status = rpc::ReadMessage(message, &response);
+  Watch(kSilenceMax + rpc::TransferTimeMax(response.next_bytes()));
   if (status.ok()) status = Take(response);
   if (status.ok()) {
     attempt_ = 0;

@@ -7,6 +7,7 @@
 #include "barnabas/internal/v1/replication.pb.h"
 #include "broker/replication/leader_links.h"
 #include "client/rpc/frame_codec.h"
+#include "client/rpc/transfer_time.h"
 #include "client/serving/peer_memory_usage.h"
 #include "proto/types/error.h"
 
@@ -34,6 +35,11 @@ class FollowCall final : public rpc::ByteStream, private rpc::ByteStreamEvents {
 
   void Write(grpc::ByteBuffer message) override {
     if (path_ == Path::kSocket) return socket_->Write(message);
+    if (rpc::NeedsAnnouncement(message.Length())) {
+      internal::v1::FollowRequest announcement;
+      announcement.set_next_bytes(message.Length());
+      call_->Write(rpc::WriteMessage(announcement));
+    }
     call_->Write(message);
   }
   void CloseWrites() override { call_->CloseWrites(); }
@@ -112,16 +118,12 @@ class FollowCall final : public rpc::ByteStream, private rpc::ByteStreamEvents {
   }
   // While this broker cannot serve its socket, neither end counts as silent.
   void WatchSocket() {
-    if (socket_->WasBlocked()) {
+    const bool blocked = socket_->WasBlocked();
+    if (socket_->TakeProgress() || blocked) tap_->OnProgress();
+    if (blocked && call_->pending_writes() == 0) {
       internal::v1::FollowRequest request;
       request.mutable_heartbeat();
-      if (call_->pending_writes() == 0)
-        call_->Write(rpc::WriteMessage(request));
-      // It stands for the frames that the socket has not read.
-      internal::v1::FollowResponse response;
-      response.mutable_heartbeat();
-      grpc::ByteBuffer unread = rpc::WriteMessage(response);
-      tap_->Take(&unread);
+      call_->Write(rpc::WriteMessage(request));
     }
     timer_ = loop_->After(LeaderLinks::kHeartbeat, [this] { WatchSocket(); });
   }

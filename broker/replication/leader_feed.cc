@@ -12,6 +12,7 @@
 #include "broker/partition/batch_verification.h"
 #include "broker/replication/follower_comparison.h"
 #include "client/rpc/frame_codec.h"
+#include "client/rpc/transfer_time.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
@@ -56,6 +57,7 @@ absl::Status LeaderFeed::OnMessage(const grpc::ByteBuffer& message) {
   RETURN_IF_ERROR(rpc::ReadMessage(message, &request));
   if (request.has_open()) return OnOpen(request.open());
   if (!follower_.has_value()) return OutOfOrder("the first frame is no open");
+  transfer_time_ = rpc::TransferTimeMax(request.next_bytes());
   switch (request.frame_case()) {
     case FollowRequest::kAdd: {
       FollowResponse response;
@@ -79,6 +81,7 @@ absl::Status LeaderFeed::OnMessage(const grpc::ByteBuffer& message) {
       break;
     case FollowRequest::kOpen:
     case FollowRequest::kHeartbeat:
+    case FollowRequest::kNextBytes:
     case FollowRequest::FRAME_NOT_SET:
       break;
   }
@@ -118,7 +121,7 @@ absl::Status LeaderFeed::OnTick() {
   if (!sessions_.empty()) {
     deps_.table->contacts().OnFollower(follower_->broker, last_received_);
   }
-  if (now - last_received_ > kSilenceMax) {
+  if (now - last_received_ > kSilenceMax + transfer_time_) {
     return MakeError(ErrorCode::kSessionExpired,
                      "the follower was silent for too long",
                      "open a new stream");

@@ -206,6 +206,8 @@ class LeaderFeed final : public FollowerStream,
   int64_t credit_ = 0;
   int64_t credit_max_ = 0;
   absl::Duration last_received_;
+  // The additional time for the frame that the follower has announced.
+  absl::Duration transfer_time_;
   std::map<uint32_t, Session> sessions_;
   std::deque<uint32_t> turns_;
   // Sessions of replicas that are not in sync.

@@ -16,6 +16,7 @@
 #include "barnabas/internal/v1/replication.pb.h"
 #include "broker/replication/copied_batches.h"
 #include "client/rpc/frame_codec.h"
+#include "client/rpc/transfer_time.h"
 #include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -212,6 +213,8 @@ class LeaderLinks::Link final : public rpc::ByteStreamEvents {
   absl::Duration ready_since_;
   int failures_ = 0;
   absl::Duration last_received_;
+  // The additional time for the frame that the leader has announced.
+  absl::Duration transfer_time_;
   absl::Duration idle_since_;
   absl::Duration dial_after_;
   env::TimerId tick_ = 0;
@@ -274,6 +277,7 @@ void LeaderLinks::Link::MaybeDial() {
   }
   ready_ = false;
   last_received_ = now;
+  transfer_time_ = absl::ZeroDuration();
   stream_ = shared_->deps.dial(endpoint_, shared_->deps.loop, this, routes_);
   stream_->AllowDirectEvents(true);
   FollowRequest request;
@@ -293,14 +297,15 @@ void LeaderLinks::Link::Tick() {
   if (stream_ == nullptr) return;
   const absl::Duration now = loop().clock().Monotonic();
   if (routes_->TakeReceived()) last_received_ = now;
-  if (now - last_received_ >= kSilenceMax) {
+  const absl::Duration timeout = kSilenceMax + transfer_time_;
+  if (now - last_received_ >= timeout) {
     fell_silent_ = true;
     SetUnreachable(true);
-    return Break(MakeError(ErrorCode::kSessionExpired,
-                           absl::StrCat("broker ", leader_.value(), " at ",
-                                        endpoint_, " has been silent for ",
-                                        absl::FormatDuration(kSilenceMax)),
-                           "see that it runs and can be reached"));
+    return Break(MakeError(
+        ErrorCode::kSessionExpired,
+        absl::StrCat("broker ", leader_.value(), " at ", endpoint_,
+                     " has been silent for ", absl::FormatDuration(timeout)),
+        "see that it runs and can be reached"));
   }
   if (fell_silent_ && ready_ && last_received_ - ready_since_ > kSilenceMax) {
     fell_silent_ = false;
@@ -418,6 +423,7 @@ void LeaderLinks::Link::OnMessage(grpc::ByteBuffer message) {
   FollowResponse response;
   const absl::Status read = rpc::ReadMessage(message, &response);
   if (!read.ok()) return Break(read);
+  transfer_time_ = rpc::TransferTimeMax(response.next_bytes());
   const env::TaskGroup group;
   switch (response.frame_case()) {
     case FollowResponse::kReady:
@@ -447,6 +453,7 @@ void LeaderLinks::Link::OnMessage(grpc::ByteBuffer message) {
       return Break(FromProto(response.failed()));
     case FollowResponse::kHeartbeat:
     case FollowResponse::kData:
+    case FollowResponse::kNextBytes:
     case FollowResponse::FRAME_NOT_SET:
       return;
   }

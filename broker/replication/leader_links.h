@@ -8,9 +8,13 @@
 // delay. Streams contain the epoch of this broker and are opened anew when it
 // changes.
 //
-// Follow is thread-safe. Streams are managed on the given loop. gRPC's threads
-// separate and check received batches and post them directly to the loops of
-// the partitions.
+// A stream also breaks if its leader is silent for kSilenceMax. A part of a
+// frame ends the silence, and an announced frame gets more time.
+//
+// Follow is thread-safe. Streams are managed on the given loop. The network
+// loops of PeerSockets separate and check received batches, and pass them
+// directly to the loops of the partitions. gRPC's threads do that only for a
+// stream without a socket.
 #ifndef BARNABAS_BROKER_REPLICATION_LEADER_LINKS_H_
 #define BARNABAS_BROKER_REPLICATION_LEADER_LINKS_H_
 

@@ -52,6 +52,7 @@ class MessageSocket::Connection final
   size_t pending_writes() const { return pending_writes_; }
   void Write(const grpc::ByteBuffer& message);
   bool WasBlocked();
+  bool TakeProgress() { return progress_.exchange(false); }
 
   // These and all private methods run on the network loop.
   void Start();
@@ -88,6 +89,7 @@ class MessageSocket::Connection final
   size_t direct_bytes_ = 0;
   bool was_blocked_ = false;
   std::atomic<bool> probe_waits_ = false;
+  std::atomic<bool> progress_ = false;
   std::atomic<int64_t> undelivered_bytes_ = 0;
 
   std::deque<Outgoing> outgoing_;
@@ -239,7 +241,9 @@ void MessageSocket::Connection::ReceiveLater() {
 
 absl::Status MessageSocket::Connection::OnFilled(size_t bytes) {
   filled_ += bytes;
-  if (!Missing().empty()) return absl::OkStatus();
+  const bool partial = !Missing().empty();
+  if (bytes > 0) progress_.store(partial, std::memory_order_relaxed);
+  if (partial) return absl::OkStatus();
   filled_ = 0;
   if (!incoming_.has_value()) {
     uint32_t length = 0;
@@ -319,6 +323,8 @@ void MessageSocket::Write(const grpc::ByteBuffer& message) {
 }
 
 bool MessageSocket::WasBlocked() { return connection_->WasBlocked(); }
+
+bool MessageSocket::TakeProgress() { return connection_->TakeProgress(); }
 
 size_t MessageSocket::pending_writes() const {
   return connection_->pending_writes();

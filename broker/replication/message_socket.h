@@ -62,6 +62,9 @@ class MessageSocket {
   // the next. That loop appends what it receives, so a disk can block it. The
   // socket then carries nothing, although the peer and the network work.
   bool WasBlocked();
+  // Whether bytes have arrived since the last call that belong to a message
+  // which is still incomplete.
+  bool TakeProgress();
 
  private:
   class Connection;

@@ -2,10 +2,12 @@
 
 #include <glog/logging.h>
 
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/rpc/frame_codec.h"
+#include "client/rpc/transfer_time.h"
 #include "client/serving/gate.h"
 #include "proto/types/error.h"
 
@@ -62,10 +64,20 @@ class ReplicationService::Stream final : public RawStream {
   }
   bool NextMessage(grpc::ByteBuffer* message) override {
     absl::MutexLock lock(&path_mutex_);
-    if (!std::exchange(heartbeat_due_, false))
-      return in_call_ && feed_->NextMessage(message);
+    if (announced_.has_value()) {
+      message->Swap(&*announced_);
+      announced_.reset();
+      return true;
+    }
     internal::v1::FollowResponse response;
-    response.mutable_heartbeat();
+    if (std::exchange(heartbeat_due_, false)) {
+      response.mutable_heartbeat();
+    } else {
+      if (!in_call_ || !feed_->NextMessage(message)) return false;
+      if (!rpc::NeedsAnnouncement(message->Length())) return true;
+      response.set_next_bytes(message->Length());
+      announced_ = *message;
+    }
     *message = rpc::WriteMessage(response);
     return true;
   }
@@ -175,6 +187,7 @@ class ReplicationService::Stream final : public RawStream {
 
   // While this broker cannot serve its socket, neither end counts as silent.
   absl::Status Tick() {
+    if (on_socket_ && socket_->TakeProgress()) feed_->OnProgress();
     if (!on_socket_ || !socket_->WasBlocked()) return feed_->OnTick();
     {
       absl::MutexLock lock(&path_mutex_);
@@ -212,6 +225,8 @@ class ReplicationService::Stream final : public RawStream {
   bool in_call_ ABSL_GUARDED_BY(path_mutex_) = false;
   // Whether the call must carry a heartbeat in place of the socket.
   bool heartbeat_due_ ABSL_GUARDED_BY(path_mutex_) = false;
+  // The large frame whose size the call has just sent.
+  std::optional<grpc::ByteBuffer> announced_ ABSL_GUARDED_BY(path_mutex_);
 };
 
 ReplicationService::ReplicationService(const Deps& deps)

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/rpc/status_bridge.h"
+#include "client/rpc/transfer_time.h"
 #include "controller/service/stream_writer.h"
 #include "metadata/image/data_origin.h"
 #include "metadata/image/snapshot_bytes.h"
@@ -104,10 +105,7 @@ class MetadataFeeds::Feed final : public Reactor,
     // follower does not time out. None are needed while messages wait for a
     // slow follower.
     if (writer_.queued() > 0 || (busy_ && !reading_)) return;
-    ++heartbeats_;
-    Response response;
-    response.set_committed_end(owner_->deps_.quorum->committed_end().value());
-    writer_.Write(std::move(response));
+    WriteHeartbeat(/*next_bytes=*/0);
   }
 
   void End(const absl::Status& status) { writer_.Finish(rpc::ToGrpc(status)); }
@@ -121,6 +119,14 @@ class MetadataFeeds::Feed final : public Reactor,
           if (!status.ok()) return End(status);
           work();
         });
+  }
+
+  void WriteHeartbeat(size_t next_bytes) {
+    ++heartbeats_;
+    Response response;
+    response.set_committed_end(owner_->deps_.quorum->committed_end().value());
+    response.set_next_bytes(next_bytes);
+    writer_.Write(std::move(response));
   }
 
   void Admit() {
@@ -157,6 +163,8 @@ class MetadataFeeds::Feed final : public Reactor,
       next_ = snapshot_version_.Next();
       snapshot_.clear();
     }
+    const size_t bytes = chunk.ByteSizeLong();
+    if (rpc::NeedsAnnouncement(bytes)) WriteHeartbeat(bytes);
     writer_.Write(std::move(chunk));
   }
 

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/rpc/frame_codec.h"
+#include "client/rpc/transfer_time.h"
 #include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/host_port.h"
@@ -84,6 +85,11 @@ bool PeerLink::Send(const internal::v1::PeerFrame& frame) {
 
 void PeerLink::Write(internal::v1::PeerFrame frame) {
   internal::v1::PeerRequest request;
+  if (const size_t bytes = frame.ByteSizeLong();
+      rpc::NeedsAnnouncement(bytes)) {
+    request.mutable_frame()->set_next_bytes(bytes);
+    stream_->Write(rpc::WriteMessage(request));
+  }
   *request.mutable_frame() = std::move(frame);
   stream_->Write(rpc::WriteMessage(request));
 }
@@ -109,6 +115,9 @@ absl::Status PeerLink::Take(const internal::v1::PeerFrame& frame) {
       }
       deps_.events->OnLinkMessage(peer_.key, frame.message());
       return absl::OkStatus();
+    case internal::v1::PeerFrame::kNextBytes:
+      heard_ += rpc::TransferTimeMax(frame.next_bytes());
+      break;
     case internal::v1::PeerFrame::kPing:
       certificate_fault_ = frame.ping().certificate_fault();
       if (connected_) deps_.events->OnLinkPing(peer_.key, frame.ping());

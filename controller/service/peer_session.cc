@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/rpc/status_bridge.h"
+#include "client/rpc/transfer_time.h"
 #include "controller/service/peer_link.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -43,6 +44,11 @@ bool PeerSession::Send(internal::v1::PeerFrame frame) {
 
 void PeerSession::Write(internal::v1::PeerFrame frame) {
   internal::v1::PeerResponse response;
+  if (const size_t bytes = frame.ByteSizeLong();
+      rpc::NeedsAnnouncement(bytes)) {
+    response.mutable_frame()->set_next_bytes(bytes);
+    writer_.Write(response);
+  }
   *response.mutable_frame() = std::move(frame);
   writer_.Write(std::move(response));
 }
@@ -72,6 +78,10 @@ absl::Status PeerSession::Dispatch() {
       }
       deps_.events->OnSessionMessage(*peer_, incoming_.frame().message());
       return absl::OkStatus();
+    case internal::v1::PeerFrame::kNextBytes:
+      if (peer_.has_value())
+        heard_ += rpc::TransferTimeMax(incoming_.frame().next_bytes());
+      break;
     case internal::v1::PeerFrame::kPing:
     case internal::v1::PeerFrame::FRAME_NOT_SET:
       break;

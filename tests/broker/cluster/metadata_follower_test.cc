@@ -277,5 +277,25 @@ TEST_F(MetadataFollowerTest, NotifiesWaitersForAVersion) {
   EXPECT_EQ(answers_[3], ErrorCode::kShuttingDown);
 }
 
+TEST_F(MetadataFollowerTest, WaitsLongerForAnAnnouncedResponse) {
+  controller_.on_follow = [this](const auto&,
+                                 FakeController::FeedWriter* writer, auto*) {
+    FollowMetadataResponse response;
+    response.set_next_bytes(1 << 20);
+    writer->Write(response);
+    // On the same loop, the usual timeout would end first.
+    const auto arrived = std::make_shared<bool>(false);
+    loop_->After(absl::Milliseconds(1500),
+                 [this, arrived] { gate_.Update([&] { *arrived = true; }); });
+    gate_.Wait([&] { return *arrived; });
+    response.Clear();
+    AddBootstrap(kCluster, &response);
+    writer->Write(response);
+    return Hold(writer, 1);
+  };
+  StartFollower();
+  EXPECT_TRUE(gate_.Wait([&] { return !versions_.empty(); }));
+}
+
 }  // namespace
 }  // namespace barnabas::broker

@@ -251,5 +251,31 @@ TEST_F(PeerLinkTest, KeepsTheCertificateFaultOfAPing) {
   }));
 }
 
+TEST_F(PeerLinkTest, AnnouncesALargeFrameAndWaitsForOne) {
+  static constexpr size_t kBytes = 1 << 20;
+  std::atomic<uint64_t> announced = 0;
+  std::atomic<int> pings = 0;
+  Scripted peer([&](Stream* stream, int) {
+    if (!Scripted::Greet(stream, LinkNode(2))) return grpc::Status::CANCELLED;
+    PeerResponse response;
+    response.mutable_frame()->set_next_bytes(kBytes);
+    stream->Write(response);
+    for (PeerRequest request; stream->Read(&request);) {
+      announced += request.frame().next_bytes();
+      if (request.frame().has_ping()) ++pings;
+    }
+    return grpc::Status::OK;
+  });
+  Dial(peer.voter());
+  ASSERT_TRUE(WaitFor([this] { return Connected(); }));
+  internal::v1::PeerFrame frame;
+  frame.mutable_hello()->set_cluster_id(std::string(kBytes, 'x'));
+  OnLoop([&] { EXPECT_TRUE(link_->Send(frame)); });
+  EXPECT_TRUE(WaitFor(
+      [&] { return pings.load() * PeerLink::kPing >= PeerLink::kSilenceMax; }));
+  EXPECT_EQ(announced, frame.ByteSizeLong());
+  EXPECT_EQ(broken_, 0);
+}
+
 }  // namespace
 }  // namespace barnabas::controller
