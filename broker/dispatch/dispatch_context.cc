@@ -6,6 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "barnabas/v1/cluster_admin.pb.h"
+#include "broker/partition/clock_watch.h"
+#include "broker/partition/partition_table.h"
 #include "proto/types/error.h"
 #include "proto/types/offsets_topic.h"
 #include "proto/types/split_mix.h"
@@ -57,6 +59,13 @@ DispatchContext::DispatchContext(const BrokerContext* broker, PeerRouter* peers,
         "Settlements that this broker has applied to records of queues.",
         {{"action", action}});
   }
+}
+
+queue::Instant DispatchContext::Now() const {
+  // A step ahead must not end the leases and delays that a new leader loads.
+  const ClockWatch* const watch = broker_->table->clock();
+  return {Monotonic(),
+          watch == nullptr ? broker_->clock->WallMs() : watch->SteadyWallMs()};
 }
 
 size_t DispatchContext::LoopIndexOf(const std::string& queue) const {

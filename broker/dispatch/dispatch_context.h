@@ -61,9 +61,7 @@ class DispatchContext {
 
   const BrokerContext& broker() const { return *broker_; }
   const QueueLimits& limits() const { return limits_; }
-  queue::Instant Now() const {
-    return {broker_->clock->Monotonic(), broker_->clock->WallMs()};
-  }
+  queue::Instant Now() const;
   absl::Duration Monotonic() const { return broker_->clock->Monotonic(); }
 
   size_t LoopIndexOf(const std::string& queue) const;

@@ -28,7 +28,7 @@ namespace barnabas::broker {
 
 class ClockWatch {
  public:
-  static constexpr absl::Duration kStepMin = absl::Minutes(1);
+  static constexpr absl::Duration kStepMin = env::CorrectedClock::kStepMin;
   static constexpr absl::Duration kSuspension = absl::Hours(24);
 
   struct Suspension {
@@ -44,6 +44,7 @@ class ClockWatch {
 
   // The uncorrected time, for the controller.
   int64_t MachineMs() const { return clock_->machine().WallMs(); }
+  int64_t SteadyWallMs() const { return clock_->SteadyWallMs(); }
   absl::Duration Monotonic() const { return clock_->Monotonic(); }
   void OnCompared(const internal::v1::ClockComparison& comparison)
       ABSL_LOCKS_EXCLUDED(mutex_);

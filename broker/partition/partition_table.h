@@ -146,6 +146,8 @@ class PartitionTable {
   std::vector<internal::v1::LogReport> LogReports() const;
   const MovedLogs& moved_logs() const { return moved_logs_; }
   NodeContacts& contacts() { return contacts_; }
+  // May be null.
+  const ClockWatch* clock() const { return deps_.clock; }
   // ClockWatch::Differs has changed.
   void OnClockChanged();
 

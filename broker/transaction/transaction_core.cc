@@ -20,6 +20,23 @@ constexpr int kCallsPerRound = 1000;
 constexpr absl::Duration kTimeoutCheck = absl::Milliseconds(50);
 constexpr int kIdsPerSweep = 500;
 constexpr int64_t kSweepIntervalMsMax = 10 * kMinuteMs;
+// Clocks that differ by this much still count as right.
+constexpr int64_t kUnnoticedSkewMs = kMinuteMs;
+
+// Returns the time that a new coordinator leaves to an open transaction. Its
+// start is from another clock, so only the part of its age counts that no
+// difference between the clocks explains.
+absl::Duration TimeAfterTakeover(const TransactionalIdValue& producer,
+                                 const TransactionValue& transaction,
+                                 const TransactionCore::Metadata& metadata,
+                                 const table::Instant& now) {
+  const bool trusts_clock = metadata.expiration_ms.has_value();
+  const int64_t age_ms =
+      now.wall_ms - transaction.start_ms() - kUnnoticedSkewMs;
+  const int64_t used_ms = trusts_clock ? std::max<int64_t>(age_ms, 0) : 0;
+  return std::max(TransactionCore::kTakeoverGrace,
+                  absl::Milliseconds(producer.timeout_ms() - used_ms));
+}
 
 }  // namespace
 
@@ -87,14 +104,10 @@ void TransactionCore::Load() {
                       Progress::kStored;
                 value->clear_participants();
                 transaction.value = *std::move(value);
-                // The clocks of brokers may differ.
-                const absl::Duration timeout =
-                    absl::Milliseconds(producer.value.timeout_ms());
-                const absl::Duration age = absl::Milliseconds(
-                    now_.wall_ms - transaction.value.start_ms());
                 transaction.deadline =
-                    now_.monotonic +
-                    std::max(kTakeoverGrace, std::min(timeout - age, timeout));
+                    now_.monotonic + TimeAfterTakeover(producer.value,
+                                                       transaction.value,
+                                                       metadata_, now_);
                 ++unfinished_;
                 return true;
               });

@@ -74,6 +74,35 @@ TEST(ClockWatchTest, AWrongClockUsesTheTimeOfTheMajorityUntilItIsCorrected) {
   EXPECT_TRUE(watch.MayDeleteByAge()) << "the correction suspends nothing";
 }
 
+TEST(ClockWatchTest, AStepBackStampsNothingUntilOtherNodesAgree) {
+  support::FakeClock clock;
+  env::CorrectedClock corrected(&clock);
+  ClockWatch watch(&corrected);
+  watch.OnCompared(Compared(ClockComparison::RESULT_AGREES));
+  const int64_t right_ms = clock.WallMs();
+  clock.JumpWall(-absl::Hours(1));
+  EXPECT_EQ(corrected.WallMs(), right_ms);
+  watch.OnCompared(Compared(ClockComparison::RESULT_AGREES));
+  clock.Advance(absl::Seconds(4));
+  EXPECT_EQ(absl::ToUnixMillis(corrected.Wall()), right_ms + 4000)
+      << "that was a reply to an earlier heartbeat";
+  watch.OnCompared(Compared(ClockComparison::RESULT_AGREES));
+  EXPECT_EQ(corrected.WallMs(), clock.WallMs()) << "all clocks were set";
+}
+
+TEST(ClockWatchTest, OnlyTheSteadyTimeIgnoresAStepAhead) {
+  support::FakeClock clock;
+  env::CorrectedClock corrected(&clock);
+  ClockWatch watch(&corrected);
+  watch.OnCompared(Compared(ClockComparison::RESULT_AGREES));
+  const int64_t right_ms = clock.WallMs();
+  clock.JumpWall(absl::Hours(1));
+  EXPECT_EQ(corrected.WallMs(), clock.WallMs());
+  EXPECT_EQ(watch.SteadyWallMs(), right_ms);
+  watch.OnCompared(Compared(ClockComparison::RESULT_DIFFERS, 3'600'000));
+  EXPECT_EQ(watch.SteadyWallMs(), right_ms);
+}
+
 }  // namespace
 
 }  // namespace barnabas::broker

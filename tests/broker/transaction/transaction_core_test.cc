@@ -397,5 +397,29 @@ TEST_F(TransactionCoreTest, ARefusedTimeoutFencesNobody) {
   EXPECT_OK(Admit());
 }
 
+TEST_F(TransactionCoreTest, AnUnnoticedSkewShortensNoTimeout) {
+  expiration_ms_ = INT32_MAX;
+  ASSERT_OK(Admit());
+  now_.wall_ms += 59'000;
+  MoveCoordinator();
+  RunRounds();
+  Pass(absl::Seconds(59));
+  EXPECT_OK(End(true));
+}
+
+TEST_F(TransactionCoreTest, OnlyATrustedClockShowsTheAgeOfATransaction) {
+  ASSERT_OK(Admit());
+  now_.wall_ms += 3'600'000;
+  MoveCoordinator();
+  RunRounds();
+  Pass(absl::Seconds(59));
+  EXPECT_THAT(markers_, IsEmpty());
+  expiration_ms_ = INT32_MAX;
+  MoveCoordinator();
+  RunRounds();
+  Pass(TransactionCore::kTakeoverGrace);
+  EXPECT_THAT(markers_, SizeIs(1));
+}
+
 }  // namespace
 }  // namespace barnabas::transaction
