@@ -47,6 +47,7 @@ void DescribeLog(const log::PartitionLog& log,
   const log::PartitionLog::Facts facts = log.facts();
   report->set_log_start(facts.log_start.value());
   report->set_log_end(facts.log_end.value());
+  report->set_synced(facts.durable_end >= facts.log_end);
   if (facts.last_epoch == kNoLeaderEpoch) return;
   for (EpochAndEnd next = log.EndOfEpoch(facts.last_epoch);
        next.has_value() && report->epochs_size() < kReportedEpochsMax;

@@ -527,7 +527,8 @@ Offset PartitionTable::FirstHighWatermark(const replica::CommitMark& mark,
   if (high_watermarks_ == nullptr) return Offset(0);
   if (high_watermarks_->exists() || mark.end > Offset(0)) return mark.end;
   // Where brokers did not copy records, everything was committed.
-  const bool alone = leadership.leading && leadership.in_sync == 1;
+  const bool alone = leadership.leading && leadership.in_sync == 1 &&
+                     leadership.members.eligible.empty();
   return Offset(alone ? std::numeric_limits<int64_t>::max() : 0);
 }
 
@@ -685,6 +686,7 @@ Leadership PartitionTable::LeadershipOf(const image::ClusterImage& image,
     if (leadership.causes.available)
       leadership.members.trimmed = state.log_start;
     leadership.members.isr = state.isr;
+    leadership.members.eligible = state.elr;
     leadership.members.partition_epoch = state.partition_epoch;
     leadership.members.needed = leadership.needed;
     for (const BrokerId id : state.replicas) {

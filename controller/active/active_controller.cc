@@ -32,8 +32,6 @@ constexpr int64_t kRetryMs = 100;
 // How often leaders are balanced, and how long a broker must have been running
 // before it leads again.
 constexpr absl::Duration kBalancePeriod = absl::Seconds(60);
-// The least time between two elections because followers cannot reach a leader.
-constexpr absl::Duration kDeposePeriod = absl::Seconds(10);
 // Automatic moves wait while so many entries are uncommitted.
 constexpr size_t kPendingForMovesMax = 16;
 // Size of an entry besides its records, and for each record.
@@ -173,7 +171,7 @@ void ActiveController::On(const Request& event, const Instant& now,
     auto_moves_.OnManualMove(now.monotonic);
   if (const auto* proposals =
           std::get_if<internal::v1::AlterPartitionsRequest>(&event.request)) {
-    NoteDeposed(before, *proposals, now.monotonic);
+    unreachable_.OnProposed(before, latest_, *proposals, now.monotonic);
     elections_.NoteRefusals(latest_, *proposals);
   }
   if (anew) {
@@ -226,6 +224,7 @@ void ActiveController::On(const SessionRegister& event, const Instant& now,
                   "the broker opened another session", "use the newer one"),
         effects);
   }
+  unreachable_.Forget(broker);
   liveness_.Open(event.session, broker,
                  BrokerEpoch(planned->response.broker_epoch()), now.monotonic);
   SessionSend send{event.session, {}};
@@ -281,8 +280,12 @@ void ActiveController::On(const SessionHeartbeat& event, const Instant& now,
     yields_.Send(latest_, broker, planned->response);
   }
   if (anew) elections_.PassSoon();
-  const absl::StatusOr<LogIndex> elected = AppendRecords(
-      elections_.Plan(MakeContext(now), now.monotonic), now, effects);
+  Records changes = elections_.Plan(MakeContext(now), now.monotonic);
+  for (const TopicPartition& key :
+       unreachable_.OnHeartbeat(latest_, liveness_, broker, now.monotonic))
+    elections_.Depose(latest_, key, broker, changes);
+  const absl::StatusOr<LogIndex> elected =
+      AppendRecords(std::move(changes), now, effects);
   if (!elected.ok())
     return EndSession(event.session, elected.status(), effects);
   *planned->response.mutable_clock() = clocks_.Compare(
@@ -398,7 +401,7 @@ planner::PlanContext ActiveController::MakeContext(const Instant& now) {
       },
       [this, now = now.monotonic](const TopicPartition& key, BrokerId follower,
                                   BrokerId leader) {
-        return MayDepose(key, follower, leader, now);
+        return unreachable_.MayDepose(liveness_, key, follower, leader, now);
       },
       options_.offsets_partitions,
       [this](BrokerId broker) {
@@ -525,39 +528,6 @@ void ActiveController::BeginLeading(const Instant& now) {
   }
 }
 
-bool ActiveController::MayDepose(const TopicPartition& key, BrokerId follower,
-                                 BrokerId leader, absl::Duration now) const {
-  const auto last = deposed_.find(key);
-  if (last != deposed_.end() && now - last->second < kDeposePeriod) {
-    return false;
-  }
-  const BrokerLiveness* life = liveness_.Find(follower);
-  return life != nullptr && life->open &&
-         planner::Contains(life->unreachable, leader);
-}
-
-void ActiveController::NoteDeposed(
-    const image::ClusterImage& before,
-    const internal::v1::AlterPartitionsRequest& request, absl::Duration now) {
-  for (auto at = deposed_.begin(); at != deposed_.end();) {
-    at = now - at->second < kDeposePeriod ? std::next(at) : deposed_.erase(at);
-  }
-  for (const internal::v1::PartitionProposal& proposal : request.proposals()) {
-    const std::optional<TopicId> topic = TopicId::Parse(proposal.topic_id());
-    if (proposal.isr().empty() || proposal.has_successor() ||
-        !topic.has_value()) {
-      continue;
-    }
-    const TopicPartition key{*topic, PartitionIndex(proposal.partition())};
-    const image::PartitionState* old = before.FindPartition(key);
-    const image::PartitionState* partition = latest_.FindPartition(key);
-    if (old != nullptr && partition != nullptr &&
-        old->leader != partition->leader) {
-      deposed_.insert_or_assign(key, now);
-    }
-  }
-}
-
 void ActiveController::BalanceLeaders(const Instant& now) {
   if (now.monotonic < balance_due_) return;
   balance_due_ = now.monotonic + kBalancePeriod;
@@ -653,7 +623,7 @@ void ActiveController::StepDown(Effects& effects) {
   yields_.Clear();
   elections_.Clear();
   clocks_.Clear();
-  deposed_.clear();
+  unreachable_ = UnreachableLeaders();
   auto_moves_ = AutoMoves();
 }
 

@@ -48,6 +48,7 @@
 #include "controller/active/pending_elections.h"
 #include "controller/active/pending_replies.h"
 #include "controller/active/pending_yields.h"
+#include "controller/active/unreachable_leaders.h"
 #include "controller/planner/plan_context.h"
 #include "metadata/image/cluster_image.h"
 #include "metadata/view/health_view.h"
@@ -147,13 +148,6 @@ class ActiveController {
   void CompensateStall(const Instant& now);
   bool OthersAppliedStop(BrokerId broker);
   void BeginLeading(const Instant& now);
-  // Whether `follower` may replace `leader`, which it cannot reach.
-  bool MayDepose(const TopicPartition& key, BrokerId follower, BrokerId leader,
-                 absl::Duration now) const;
-  // Notes the partitions whose leader was replaced by its own proposal.
-  void NoteDeposed(const image::ClusterImage& before,
-                   const internal::v1::AlterPartitionsRequest& request,
-                   absl::Duration now);
   // Asks leaders to hand over to the preferred replicas, once a minute.
   void BalanceLeaders(const Instant& now);
   // Asks for a plan of automatic moves, or applies a part of one if `idle`.
@@ -195,8 +189,7 @@ class ActiveController {
   int64_t wall_ms_ = 0;
   // When leaders are balanced next.
   absl::Duration balance_due_;
-  // When followers replaced a leader that they could not reach.
-  std::map<TopicPartition, absl::Duration> deposed_;
+  UnreachableLeaders unreachable_;
   uint64_t plans_ = 0;
   // The next producer id when this term began.
   ProducerId first_producer_id_{0};

@@ -1,5 +1,7 @@
 #include "controller/active/pending_elections.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -63,6 +65,18 @@ void PendingElections::NoteRefusals(
   }
 }
 
+void PendingElections::Depose(const image::ClusterImage& image,
+                              const TopicPartition& key, BrokerId follower,
+                              planner::Records& records) {
+  const image::PartitionState& state = *image.FindPartition(key);
+  CHECK(state.HasLeader()) << "only a leader is deposed";
+  planner::AddPartitionChange(key, records)->set_leader(kNoBroker.value());
+  Election& election = elections_[key] = Election();
+  election.epoch = state.leader_epoch.Next();
+  election.deposed = state.leader;
+  election.deposer = follower;
+}
+
 std::vector<planner::ReplicaLog> PendingElections::LogsOf(
     const image::ClusterImage& image, const TopicPartition& key) const {
   std::vector<planner::ReplicaLog> logs;
@@ -106,7 +120,9 @@ planner::Records PendingElections::Plan(const planner::PlanContext& context,
     // A leader that has lost its log reports it for an unclean election.
     if (before->HasLeader()) continue;
     planner::LogElection election{.logs = LogsOf(context.image, key),
-                                  .now_ms = context.now_ms};
+                                  .now_ms = context.now_ms,
+                                  .deposed = pending.deposed,
+                                  .deposer = pending.deposer};
     if (std::none_of(election.logs.begin(), election.logs.end(),
                      [](const planner::ReplicaLog& log) { return log.live; })) {
       pending.since.reset();
@@ -115,9 +131,11 @@ planner::Records PendingElections::Plan(const planner::PlanContext& context,
     }
     pending.since = pending.since.value_or(now);
     election.waited = now - *pending.since;
-    election.awaits_refuser = pending.refuser.has_value() &&
-                              !pending.reports.contains(*pending.refuser) &&
-                              planner::IsLive(context.image, *pending.refuser);
+    for (const BrokerId id :
+         {pending.refuser, pending.deposed, pending.deposer}) {
+      election.awaits_refuser |=
+          !pending.reports.contains(id) && planner::IsLive(context.image, id);
+    }
     image::PartitionState after = *before;
     pending.obstacle =
         planner::ElectByLogs(context.image, key, election, settings, after);

@@ -33,6 +33,10 @@ class PendingElections {
   // waits for their reports.
   void NoteRefusals(const image::ClusterImage& image,
                     const internal::v1::AlterPartitionsRequest& request);
+  // Adds the record that removes the leader, which `follower` cannot reach. The
+  // next election waits for the reports of both, and prefers `follower`.
+  void Depose(const image::ClusterImage& image, const TopicPartition& key,
+              BrokerId follower, planner::Records& records);
   // The next Plan looks at all elections, because a broker has become live.
   void PassSoon() { next_pass_ = -absl::InfiniteDuration(); }
 
@@ -58,7 +62,9 @@ class PendingElections {
     std::map<BrokerId, Report> reports;
     // Since when all replicas that have reported have been waiting.
     std::optional<absl::Duration> since;
-    std::optional<BrokerId> refuser;
+    BrokerId refuser = kNoBroker;
+    BrokerId deposed = kNoBroker;
+    BrokerId deposer = kNoBroker;
     absl::Status obstacle;
   };
 

@@ -2,8 +2,10 @@
 
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "controller/planner/log_election.h"
 #include "controller/planner/loss_planner.h"
 #include "controller/planner/registration_check.h"
 #include "controller/planner/yield_planner.h"
@@ -57,20 +59,6 @@ Records StopRecords(const image::ClusterImage& image,
   return records;
 }
 
-// Number of partitions whose only in-sync replica is on this broker, and for
-// which no other replica is eligible.
-int64_t LastInSync(const image::ClusterImage& image, BrokerId broker) {
-  int64_t count = 0;
-  for (const TopicPartition& key : image.PartitionsOn(broker)) {
-    const image::PartitionState& partition = *image.FindPartition(key);
-    if (partition.isr.size() == 1 && partition.isr[0] == broker &&
-        partition.elr.empty()) {
-      ++count;
-    }
-  }
-  return count;
-}
-
 LogState StateOfLogs(const image::BrokerState& before, bool same_disk,
                      const internal::v1::RegisterBroker& from) {
   if (!same_disk) return LogState::kReplaced;
@@ -80,8 +68,7 @@ LogState StateOfLogs(const image::BrokerState& before, bool same_disk,
 }
 
 // C1: checks whether a new incarnation may take over a broker id.
-absl::Status CheckSuccession(const image::ClusterImage& image,
-                             const image::BrokerState& before, bool same_disk,
+absl::Status CheckSuccession(const image::BrokerState& before, bool same_disk,
                              IncarnationState holder, int64_t session_ms) {
   const bool perhaps_alive =
       holder == IncarnationState::kPerhapsAlive && !same_disk;
@@ -96,9 +83,32 @@ absl::Status CheckSuccession(const image::ClusterImage& image,
                   "stop the other process, or give this one another node.id"),
         session_ms);
   }
-  if (same_disk) return absl::OkStatus();
-  const int64_t last = LastInSync(image, before.id);
-  if (last == 0) return absl::OkStatus();
+  return absl::OkStatus();
+}
+
+// Replaces a broker with a new disk wherever no other replica is in sync or
+// eligible. Fails if such a partition has no substitute.
+absl::StatusOr<Records> PlanSubstitutes(const PlanContext& context,
+                                        const image::BrokerState& before) {
+  Records records;
+  int64_t last = 0;
+  for (const TopicPartition& key : context.image.PartitionsOn(before.id)) {
+    const image::PartitionState& partition = *context.image.FindPartition(key);
+    if (partition.isr != std::vector{before.id} || !partition.elr.empty())
+      continue;
+    const BrokerId substitute =
+        context.logs_of == nullptr
+            ? kNoBroker
+            : FindSubstitute(context.image, partition, context.logs_of(key));
+    if (substitute == kNoBroker) {
+      ++last;
+      continue;
+    }
+    image::PartitionState after = partition;
+    after.isr = {substitute};
+    AddDifference(key, partition, after, records);
+  }
+  if (last == 0) return records;
   return MakeError(
       ErrorCode::kInvalidRegistration,
       absl::StrCat("this id's data directory was ", before.directory.ToString(),
@@ -144,8 +154,10 @@ absl::StatusOr<command::Planned<BrokerRegistered>> PlanNewIncarnation(
       planned.response.set_broker_epoch(before->epoch.value());
       return planned;
     }
-    RETURN_IF_ERROR(
-        CheckSuccession(context.image, *before, same_disk, holder, session_ms));
+    RETURN_IF_ERROR(CheckSuccession(*before, same_disk, holder, session_ms));
+    if (!same_disk) {
+      ASSIGN_OR_RETURN(planned.records, PlanSubstitutes(context, *before));
+    }
     // The new incarnation begins fenced, so the old one is removed as if it
     // were fenced (C3).
     PlanLeaving(context.image, before->id,

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <tuple>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -56,6 +57,23 @@ bool HasMark(const LogReport& log, const EpochEnd& mark, bool compacted) {
   // mark may also lie in a gap, which it counts to the epoch after the gap.
   return epoch == mark.epoch() ||
          (compacted && LastEpochOf(log) >= mark.epoch());
+}
+
+bool KeepsCompleteReplicas(const image::ClusterImage& image) {
+  return image::LevelOf(image, image::kMetadataFeature) >=
+         image::kLastCopyLevel;
+}
+
+// Whether `copy` has the records of `original`, as safely as `state` demands of
+// an eligible replica.
+bool IsCopyOf(const ReplicaLog& copy, const ReplicaLog& original,
+              const image::PartitionState& state) {
+  return copy.broker != original.broker && copy.live && IsIntact(&copy) &&
+         !IsRestored(&copy) && !MayLackSynced(copy) &&
+         !Contains(state.adding, copy.broker) &&
+         (copy.report->synced() || !state.synced) &&
+         LastEpochOf(*copy.report) == LastEpochOf(*original.report) &&
+         copy.report->log_end() == original.report->log_end();
 }
 
 std::string BrokersText(const std::vector<BrokerId>& ids) {
@@ -272,7 +290,30 @@ class Comparison {
         [&](const auto* a, const auto* b) { return rank(a) < rank(b); });
   }
 
+  // Whether the deposer has all committed records, although its log may be
+  // shorter than the log of the deposed leader.
+  bool DeposerMayLead() const {
+    const ReplicaLog* const log = Find(election_.deposer);
+    if (log == nullptr ||
+        std::count(trusted_.begin(), trusted_.end(), log) == 0 ||
+        !IsIntact(log) || IsRestored(log))
+      return false;
+    if (log->report->history() == LogReport::HISTORY_OPEN) return true;
+    // It may be an older copy. The mark of a leader that kept running covers
+    // the commits of its own epoch, but not always those of earlier epochs.
+    const ReplicaLog* const leader = Find(election_.deposed);
+    if (leader == nullptr || !IsUsable(*leader->report) ||
+        leader->report->history() != LogReport::HISTORY_OPEN)
+      return false;
+    for (const EpochEnd& end : leader->report->epochs()) {
+      if (end.epoch() < state_.leader_epoch.value() - 1)
+        return HasMark(*log->report, end, settings_.Compacts(key_.topic));
+    }
+    return true;
+  }
+
   const ReplicaLog& Winner() const {
+    if (DeposerMayLead()) return *Find(election_.deposer);
     // The metadata does not say which of several copies is the newest.
     if (trusted_.empty() || OnlyMembersWereRestored() ||
         std::all_of(complete_.begin(), complete_.end(), IsRestored)) {
@@ -434,10 +475,23 @@ class Comparison {
                      absent_.size() == 1 ? "its" : "their", " data"));
   }
 
+  void MakeCopiesEligible(image::PartitionState& after) const {
+    const ReplicaLog* const winner = Find(after.leader);
+    if (winner == nullptr || !IsUsable(*winner->report)) return;
+    for (const ReplicaLog* log : usable_) {
+      if (IsCopyOf(*log, *winner, after) && !Contains(after.elr, log->broker))
+        after.elr.push_back(log->broker);
+    }
+  }
+
   void Install(BrokerId leader, std::optional<RecordLoss::Cause> loss,
                image::PartitionState& after) const {
     const bool was_member = IsMember(leader);
-    SetInSync({leader}, settings_.MinInSync(key_.topic, state_), after);
+    const bool keeps = KeepsCompleteReplicas(image_);
+    SetInSync(
+        {leader},
+        keeps ? kReplicationFactorMax : settings_.MinInSync(key_.topic, state_),
+        after);
     std::erase_if(after.elr, [&](BrokerId id) {
       const ReplicaLog* const log = Find(id);
       return loss.has_value() || state_.unproven ||
@@ -447,6 +501,7 @@ class Comparison {
     after.leader_epoch = after.compared_epoch = state_.leader_epoch.Next();
     after.synced = state_.synced && was_member && !state_.unproven;
     after.unproven = false;
+    if (keeps) MakeCopiesEligible(after);
     if (loss.has_value()) {
       after.loss = NewLoss(image_, after.leader_epoch, *loss, election_.now_ms);
     }
@@ -484,11 +539,41 @@ bool IsUsable(const LogReport& log) {
          log.condition() == LogReport::CONDITION_DAMAGED;
 }
 
+BrokerId FindSubstitute(const image::ClusterImage& image,
+                        const image::PartitionState& partition,
+                        const std::vector<ReplicaLog>& logs) {
+  if (!KeepsCompleteReplicas(image) || partition.HasLeader() ||
+      partition.isr.size() != 1 || !partition.elr.empty() || partition.unproven)
+    return kNoBroker;
+  const auto last = std::find_if(
+      logs.begin(), logs.end(),
+      [&](const ReplicaLog& log) { return log.broker == partition.isr[0]; });
+  // A substitute must not hide a loss that the election would record.
+  if (last == logs.end() || !IsUsable(*last->report) || IsRestored(&*last) ||
+      MayLackSynced(*last) ||
+      last->report->log_end() < last->report->committed().end() ||
+      (!partition.synced &&
+       last->report->history() == LogReport::HISTORY_POWER_CUT))
+    return kNoBroker;
+  for (const ReplicaLog& log : logs) {
+    if (IsCopyOf(log, *last, partition)) return log.broker;
+  }
+  return kNoBroker;
+}
+
 absl::Status ElectByLogs(const image::ClusterImage& image,
                          const TopicPartition& key, const LogElection& election,
                          ElectionSettings& settings,
                          image::PartitionState& partition) {
-  return Comparison(image, key, election, settings, partition).Elect(partition);
+  image::PartitionState state = partition;
+  const BrokerId substitute = FindSubstitute(image, state, election.logs);
+  // While both are live, they would count as two independent trusted logs.
+  if (substitute != kNoBroker && !IsLive(image, state.isr[0]))
+    state.elr = {substitute};
+  RETURN_IF_ERROR(
+      Comparison(image, key, election, settings, state).Elect(state));
+  partition = std::move(state);
+  return absl::OkStatus();
 }
 
 }  // namespace barnabas::planner

@@ -34,6 +34,11 @@
 // permission then if another one has been open all the time, or if fewer than
 // min.insync.replicas are absent. A *restored* log has an unknown age. If only
 // such logs are trusted, every absent replica needs permission.
+//
+// The winner may have lost its disk since its report. From level 18 on, the
+// other trusted, complete logs therefore stay eligible, and logs that equal the
+// winner's become eligible. The winner commits nothing until its first proposal
+// has ended that.
 #ifndef BARNABAS_CONTROLLER_PLANNER_LOG_ELECTION_H_
 #define BARNABAS_CONTROLLER_PLANNER_LOG_ELECTION_H_
 
@@ -54,11 +59,16 @@ struct LogElection {
   std::vector<ReplicaLog> logs;
   // Time since the last of these replicas first reported.
   absl::Duration waited;
-  // A follower has refused the last leader, and its report has not arrived.
+  // A follower has refused the last leader or cannot reach it, and a report
+  // that decides between the two has not arrived.
   bool awaits_refuser = false;
   // A user asks for an unclean election. It does not wait.
   bool forced = false;
   int64_t now_ms = 0;
+  // The controller has removed the leader `deposed`, because `deposer` cannot
+  // reach it. `deposer` wins if it provably has all committed records.
+  BrokerId deposed = kNoBroker;
+  BrokerId deposer = kNoBroker;
 };
 
 // Gives `partition` a leader and the next leader epoch. Otherwise it changes
@@ -67,6 +77,13 @@ absl::Status ElectByLogs(const image::ClusterImage& image,
                          const TopicPartition& key, const LogElection& election,
                          ElectionSettings& settings,
                          image::PartitionState& partition);
+
+// Returns a live replica whose log equals the one that the only in-sync or
+// eligible replica has reported, or kNoBroker. No log grows without a leader,
+// so the result can take the place of that replica.
+BrokerId FindSubstitute(const image::ClusterImage& image,
+                        const image::PartitionState& partition,
+                        const std::vector<ReplicaLog>& logs);
 
 // Returns a loss that is reported until it is confirmed, if the level permits.
 image::RecordLoss NewLoss(const image::ClusterImage& image, LeaderEpoch epoch,

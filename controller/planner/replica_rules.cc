@@ -127,7 +127,8 @@ void DiscardLog(BrokerId broker, int32_t min_in_sync,
   if (isr.empty() && elr.empty()) return;
   partition.isr = isr;
   partition.elr = elr;
-  if (isr.empty()) SetInSync({elr[0]}, min_in_sync, partition);
+  // The other eligible replicas stay, because nothing was committed meanwhile.
+  if (isr.empty()) SetInSync({elr[0]}, std::max(min_in_sync, 2), partition);
 }
 
 BrokerId ChooseNextLeader(const image::ClusterImage& image,

@@ -7,7 +7,8 @@
 // Eligible replicas (KIP-966) have every committed record although they are not
 // in sync. Members that leave the ISR become eligible while it has fewer than
 // min.insync.replicas members, because the high watermark does not move then.
-// They exist from level 3 of the feature "metadata" on.
+// They exist from level 3 of the feature "metadata" on. From level 18 on, an
+// election leaves eligible replicas with any minimum (log_election.h).
 #ifndef BARNABAS_CONTROLLER_PLANNER_REPLICA_RULES_H_
 #define BARNABAS_CONTROLLER_PLANNER_REPLICA_RULES_H_
 

@@ -70,11 +70,6 @@ bool ReplicationFaults::MayLoseLog(const BrokerNode& broker,
   if (std::count(state->replicas.begin(), state->replicas.end(), broker.id()) ==
       0)
     return true;
-  // Its last report may still make it the only in-sync replica. The loss of
-  // that replica needs an operator.
-  if (!state->HasLeader() &&
-      !deps_.checker->image().FindBroker(broker.id())->fenced)
-    return false;
   return IsCoveredWithout(broker, partition);
 }
 

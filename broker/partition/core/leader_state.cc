@@ -141,7 +141,7 @@ bool LeaderState::IsCounted(BrokerId broker, const Follower& follower) const {
 }
 
 void LeaderState::Advance() {
-  if (!HasEnough()) return;
+  if (!MayCommit()) return;
   Offset lowest = Counted(own_);
   for (const BrokerId broker : members_.isr) {
     if (broker != options_.self && !followers_.contains(broker)) return;
@@ -167,7 +167,7 @@ uint64_t LeaderState::ProbeReturnedBy(BrokerId broker) const {
 }
 
 uint64_t LeaderState::ConfirmedProbe() const {
-  if (!HasEnough()) return 0;
+  if (!MayCommit()) return 0;
   uint64_t lowest = probe_;
   for (const BrokerId broker : members_.isr) {
     lowest = std::min(lowest, ProbeReturnedBy(broker));
@@ -248,6 +248,14 @@ bool LeaderState::MayJoin(BrokerId broker, Follower& follower,
   return false;
 }
 
+bool LeaderState::MustEndEligibility(absl::Duration now) const {
+  if (members_.eligible.empty() || !HasEnough()) return false;
+  return now - begun_ >= kEligibleWaitMax ||
+         std::none_of(
+             members_.eligible.begin(), members_.eligible.end(),
+             [this](BrokerId id) { return LiveEpoch(id).has_value(); });
+}
+
 std::optional<IsrProposal> LeaderState::Propose(absl::Duration now) {
   if (now < propose_after_) return std::nullopt;
   if (open_.has_value()) {
@@ -269,7 +277,7 @@ std::optional<IsrProposal> LeaderState::Propose(absl::Duration now) {
     isr.push_back(broker);
     changed = true;
   }
-  if (!changed) return std::nullopt;
+  if (!changed && !MustEndEligibility(now)) return std::nullopt;
   std::copy_if(members_.isr.begin(), members_.isr.end(),
                std::inserter(isr, isr.begin()), stays);
   std::optional<IsrProposal> proposal = ProposalOf(isr);
@@ -340,6 +348,7 @@ void LeaderState::OnProposalRefused(PartitionEpoch proposed, bool in_doubt,
 }
 
 bool LeaderState::NeedsTick() const {
+  if (HasEnough() && !MayCommit()) return true;
   for (const BrokerId broker : members_.isr) {
     if (broker == options_.self) continue;
     const auto found = followers_.find(broker);
@@ -387,7 +396,7 @@ std::optional<Offset> LeaderState::LowestFollowerEnd() const {
 
 Offset LeaderState::LogStartOnAll() const {
   // An eligible replica may lead next, and its log start is not known.
-  if (!HasEnough()) return Offset(0);
+  if (!MayCommit()) return Offset(0);
   Offset lowest = own_.log_start;
   for (const BrokerId broker : members_.isr) {
     if (broker != options_.self && !followers_.contains(broker)) {

@@ -15,6 +15,12 @@
 // while fewer than `needed` replicas are in sync (KIP-966), nor while an
 // in-sync replica has not reported its position on its present connection.
 //
+// Eligible replicas must have every committed record, so the high watermark
+// also stands still while there are any. An election leaves some even if its
+// winner alone is enough. Each accepted proposal then ends their eligibility.
+// If none of them joins within kEligibleWaitMax, the leader proposes the
+// present replicas.
+//
 // Joining: a follower that reached the end of the log within the last 500 ms
 // becomes a joining one. The high watermark then waits for it, for at most 1 s,
 // because otherwise a slightly slower follower would never be at the high
@@ -30,9 +36,9 @@
 //
 // Probes: a follower returns the number of a probe only while it follows this
 // epoch. The next leader is a replica that is in sync or proposed to be, or an
-// eligible one, and those exist only while fewer than `needed` are in sync. So
-// if enough are in sync, and they and the proposed ones have returned a probe,
-// no other broker led when the probe began. Unclean elections are an exception.
+// eligible one. So if enough are in sync, none is eligible, and the in-sync and
+// proposed ones have returned a probe, no other broker led when the probe
+// began. Unclean elections are an exception.
 // From the first probe on, a disconnected follower counts as behind, because it
 // blocks probes even if it has all records.
 //
@@ -96,6 +102,8 @@ struct Members {
   int32_t needed = 1;
   // The recorded trims. Absent below level 6 of the feature "metadata".
   std::optional<Offset> trimmed = std::nullopt;
+  // Replicas that are not in sync, but may be elected.
+  std::vector<BrokerId> eligible = {};
 
   bool operator==(const Members&) const = default;
 };
@@ -132,6 +140,7 @@ class LeaderState {
   static constexpr absl::Duration kCaughtUpMax = absl::Milliseconds(500);
   static constexpr absl::Duration kJoiningMax = absl::Seconds(1);
   static constexpr absl::Duration kJoiningPause = absl::Seconds(5);
+  static constexpr absl::Duration kEligibleWaitMax = absl::Milliseconds(250);
   static constexpr absl::Duration kRefusedPause = absl::Milliseconds(200);
 
   LeaderState(const Options& options, absl::Duration now);
@@ -238,6 +247,9 @@ class LeaderState {
   Offset Counted(const ReplicaEnds& ends) const {
     return options_.flush == FlushMode::kOs ? ends.written : ends.durable;
   }
+  bool MayCommit() const { return HasEnough() && members_.eligible.empty(); }
+  // Whether only eligible replicas prevent commits, and none may join soon.
+  bool MustEndEligibility(absl::Duration now) const;
   std::optional<BrokerEpoch> LiveEpoch(BrokerId broker) const;
   // Whether the high watermark waits for this follower.
   bool IsCounted(BrokerId broker, const Follower& follower) const;

@@ -3,9 +3,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <map>
 #include <string>
 
 #include "metadata/image/broker_state.h"
+#include "metadata/image/features.h"
 #include "metadata/image/topic_state.h"
 #include "proto/types/limits.h"
 #include "tests/controller/active/rig.h"
@@ -568,7 +570,7 @@ TEST(EntryCutTest, AChangeOfVotersHasNoTime) {
 // A cluster in which brokers copy records to each other.
 class ReplicationTest : public ActiveControllerTest {
  protected:
-  ReplicationTest() : ActiveControllerTest(3) {}
+  explicit ReplicationTest(int32_t level = 3) : ActiveControllerTest(level) {}
 
   // A proposal of the leader of `topic` with these in-sync replicas.
   internal::v1::AlterPartitionsRequest InSync(std::string_view topic,
@@ -683,6 +685,64 @@ TEST_F(ReplicationTest, ThePreferredReplicaLeadsAgainAfterAMinute) {
     if (second < 50) EXPECT_EQ(yields, 0) << "after " << second << " s";
   }
   EXPECT_EQ(yields, 1);
+}
+
+// The leader has dropped both followers before they have reported it.
+class LateReportTest : public ReplicationTest {
+ protected:
+  LateReportTest() : ReplicationTest(image::kLogComparisonLevel) {
+    LeadWith(3);
+    EXPECT_OK(rig_.Call<v1::CreateTopicsResponse>(Create("a", 1, 3)));
+    leader_ = Partition("a").leader;
+    follower_ = Partition("a").replicas[2];
+    EXPECT_OK(rig_.Call<internal::v1::AlterPartitionsResponse>(
+        InSync("a", {leader_.value()})));
+  }
+
+  // `unreachable` has the broker that each broker reports.
+  void RunSeconds(int seconds,
+                  const std::map<BrokerId, BrokerId>& unreachable) {
+    for (int i = 0; i < 3 * seconds; ++i) {
+      if (i % 3 == 0) rig_.Advance(1000);
+      const BrokerId id(100 + i % 3);
+      internal::v1::BrokerHeartbeat heartbeat;
+      heartbeat.set_broker_epoch(Broker(id.value()).epoch.value());
+      if (unreachable.contains(id))
+        heartbeat.add_unreachable_brokers(unreachable.at(id).value());
+      if (!Partition("a").HasLeader()) {
+        internal::v1::LogReport* const log = heartbeat.add_logs();
+        log->set_topic_id(rig_.image().FindTopic("a")->id.ToString());
+        log->set_leader_epoch(Partition("a").leader_epoch.value());
+        log->set_condition(internal::v1::LogReport::CONDITION_INTACT);
+        log->set_history(internal::v1::LogReport::HISTORY_OPEN);
+        log->set_log_end(id == leader_ ? 20 : 10);
+      }
+      rig_.Do(SessionHeartbeat{rig_.brokers().NewestOf(id.value()), heartbeat});
+      rig_.Commit();
+    }
+  }
+
+  BrokerId leader_;
+  BrokerId follower_;
+};
+
+TEST_F(LateReportTest, AnEligibleFollowerReplacesTheLeader) {
+  RunSeconds(7, {{follower_, leader_}});
+  EXPECT_EQ(Partition("a").leader, follower_);
+}
+
+TEST_F(LateReportTest, BriefReportsReplaceNobody) {
+  RunSeconds(4, {{follower_, leader_}});
+  RunSeconds(1, {});
+  RunSeconds(4, {{follower_, leader_}});
+  EXPECT_EQ(Partition("a").leader, leader_);
+}
+
+TEST_F(LateReportTest, BrokersWithoutAConnectionDoNotTakeTurns) {
+  RunSeconds(7, {{follower_, leader_}});
+  const LeaderEpoch epoch = Partition("a").leader_epoch;
+  RunSeconds(40, {{follower_, leader_}, {leader_, follower_}});
+  EXPECT_EQ(Partition("a").leader_epoch, epoch);
 }
 
 }  // namespace

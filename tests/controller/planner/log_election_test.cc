@@ -17,6 +17,7 @@
 #include "metadata/image/recovery.h"
 #include "proto/types/error.h"
 #include "tests/controller/planner/partition_text.h"
+#include "tests/controller/planner/registrations.h"
 #include "tests/controller/planner/replan.h"
 #include "tests/support/matchers.h"
 
@@ -33,7 +34,8 @@ class LogElectionTest : public testing::Test {
  protected:
   using Epochs = std::vector<std::pair<int32_t, int64_t>>;
 
-  LogElectionTest() {
+  explicit LogElectionTest(int32_t level = image::kLogComparisonLevel)
+      : builder_(level) {
     builder_.Broker(1).Broker(2).Broker(3).Topic("t", {{1, 2, 3}});
     Set("min.insync.replicas", "2");
     SetRoles({.isr = {1}, .elr = {2}, .synced = true}, builder_);
@@ -65,7 +67,8 @@ class LogElectionTest : public testing::Test {
   std::vector<ReplicaLog> Logs() const {
     std::vector<ReplicaLog> logs;
     for (const auto& [broker, report] : reports_) {
-      logs.push_back({BrokerId(broker), /*live=*/true, &report});
+      logs.push_back({BrokerId(broker),
+                      IsLive(builder_.image(), BrokerId(broker)), &report});
     }
     return logs;
   }
@@ -85,7 +88,7 @@ class LogElectionTest : public testing::Test {
   }
 
   const TopicPartition key_{image::TestId(1), PartitionIndex(0)};
-  image::ImageBuilder builder_{image::kLogComparisonLevel};
+  image::ImageBuilder builder_;
   image::PartitionState state_;
   image::PartitionState after_;
   LogElection election_;
@@ -505,6 +508,77 @@ TEST(UncleanElection, OnlyTheLastInSyncReplicaGivesUpDamage) {
     EXPECT_EQ(FirstPartition(builder).loss.epoch,
               FirstPartition(builder).leader_epoch);
   }
+}
+
+TEST_F(LogElectionTest, ADeposerWinsOnlyIfItHasEveryCommittedRecord) {
+  election_.deposed = BrokerId(1);
+  election_.deposer = BrokerId(2);
+  Report(1, {{8, 120}, {3, 100}}, {3, 50}).set_history(LogReport::HISTORY_OPEN);
+  Report(2, {{3, 100}});
+  EXPECT_EQ(Elect(), "isr 2, eligible 1, led by 2");
+  Report(2, {{3, 70}});
+  EXPECT_THAT(Elect(), HasSubstr("led by 1")) << "it may be an older copy";
+  Report(2, {{3, 70}}).set_history(LogReport::HISTORY_OPEN);
+  EXPECT_THAT(Elect(), HasSubstr("led by 2"));
+  Report(2, {{3, 40}}).set_history(LogReport::HISTORY_OPEN);
+  EXPECT_THAT(Elect(), HasSubstr("led by 1"));
+}
+
+// One in-sync replica is enough, and broker 1 loses its disk after its report.
+class LostWinnerTest : public LogElectionTest {
+ protected:
+  LostWinnerTest() : LogElectionTest(image::kLastCopyLevel) {
+    Set("min.insync.replicas", "1");
+    SetRoles({.isr = {1}, .synced = true}, builder_);
+    state_ = FirstPartition(builder_);
+    Report(1, {{0, 100}}, {0, 50});
+    Report(3, {{0, 40}});
+  }
+
+  // Returns the roles after the registration, or why it is refused.
+  std::string RegisterNewDisk() {
+    internal::v1::RegisterBroker registration = Registration(1, 7);
+    registration.set_directory_id(image::TestId(77).ToString());
+    PlanContext context = ContextOf(builder_);
+    context.logs_of = [this](const TopicPartition&) { return Logs(); };
+    const auto planned =
+        PlanRegistration(context, registration, IncarnationState::kGone, 3000);
+    if (!planned.ok()) return std::string(planned.status().message());
+    Apply(planned->records, builder_);
+    return TextOf(FirstPartition(builder_));
+  }
+};
+
+TEST_F(LostWinnerTest, ACompleteReplicaStaysEligible) {
+  SetRoles({.isr = {2}, .synced = true}, builder_);
+  state_ = FirstPartition(builder_);
+  Report(2, {{0, 90}});
+  EXPECT_EQ(Elect(), "isr 1, eligible 2, led by 1");
+  Records records;
+  AddDifference(key_, state_, after_, records);
+  Apply(records, builder_);
+  EXPECT_EQ(RegisterNewDisk(), "isr 2");
+}
+
+TEST_F(LostWinnerTest, AnEqualLogBecomesEligibleIfItIsSynced) {
+  Report(2, {{0, 100}});
+  EXPECT_EQ(Elect(), "isr 1, led by 1");
+  Report(2, {{0, 100}}).set_synced(true);
+  EXPECT_EQ(Elect(), "isr 1, eligible 2, led by 1");
+}
+
+TEST_F(LostWinnerTest, AnEqualLogLetsTheNewDiskRegisterBeforeTheElection) {
+  Report(2, {{0, 99}}).set_synced(true);
+  EXPECT_THAT(RegisterNewDisk(), HasSubstr("the only one in sync"));
+  Report(2, {{0, 100}}).set_synced(true);
+  EXPECT_EQ(RegisterNewDisk(), "isr 2");
+}
+
+TEST_F(LostWinnerTest, AnEqualLogWinsIfTheReporterStaysAway) {
+  Apply(PlanFence(builder_.image(), BrokerId(1)), builder_);
+  Report(2, {{0, 100}}).set_synced(true);
+  EXPECT_EQ(Elect(3), "isr 2, eligible 1, led by 2");
+  EXPECT_EQ(after_.loss, image::RecordLoss());
 }
 
 }  // namespace

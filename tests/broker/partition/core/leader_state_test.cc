@@ -451,5 +451,19 @@ TEST_F(LeaderStateTest, ConnectionsThatBringNoRecordsDoNotKeepAFollowerInSync) {
   EXPECT_EQ(Proposed(), Brokers{kLeader});
 }
 
+TEST_F(LeaderStateTest, NothingIsCommittedWhileAReplicaIsEligible) {
+  members_.eligible = {kSecond};
+  Lead({kLeader});
+  Own(110, 110);
+  EXPECT_EQ(Proposed(), Brokers()) << "the eligible replica may join";
+  EXPECT_TRUE(state_->NeedsTick());
+  now_ += LeaderState::kEligibleWaitMax;
+  EXPECT_EQ(Proposed(), Brokers{kLeader});
+  EXPECT_EQ(HighWatermark(), 100);
+  members_.eligible.clear();
+  Commit({kLeader});
+  EXPECT_EQ(HighWatermark(), 110);
+}
+
 }  // namespace
 }  // namespace barnabas::replica
