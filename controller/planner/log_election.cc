@@ -494,8 +494,11 @@ class Comparison {
         after);
     std::erase_if(after.elr, [&](BrokerId id) {
       const ReplicaLog* const log = Find(id);
-      return loss.has_value() || state_.unproven ||
-             (log != nullptr && (!IsComplete(*log) || MayLackUnsynced(*log)));
+      if (loss.has_value() || state_.unproven) return true;
+      if (log == nullptr) return false;
+      // Without a trusted log, FindLoss has relied on the members' logs.
+      const bool relied_on = keeps && trusted_.empty() && HasKeptRecords(log);
+      return !IsComplete(*log) || (MayLackUnsynced(*log) && !relied_on);
     });
     after.leader = leader;
     after.leader_epoch = after.compared_epoch = state_.leader_epoch.Next();

@@ -36,9 +36,9 @@
 // such logs are trusted, every absent replica needs permission.
 //
 // The winner may have lost its disk since its report. From level 18 on, the
-// other trusted, complete logs therefore stay eligible, and logs that equal the
-// winner's become eligible. The winner commits nothing until its first proposal
-// has ended that.
+// other members with complete logs therefore stay eligible, and logs that equal
+// the winner's become eligible. The winner commits nothing until its first
+// proposal has ended that.
 #ifndef BARNABAS_CONTROLLER_PLANNER_LOG_ELECTION_H_
 #define BARNABAS_CONTROLLER_PLANNER_LOG_ELECTION_H_
 

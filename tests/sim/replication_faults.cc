@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/image/features.h"
 
 namespace barnabas::sim {
 
@@ -70,6 +71,11 @@ bool ReplicationFaults::MayLoseLog(const BrokerNode& broker,
   if (std::count(state->replicas.begin(), state->replicas.end(), broker.id()) ==
       0)
     return true;
+  // At earlier levels, its last report may leave no other replica eligible.
+  const image::ClusterImage& image = deps_.checker->image();
+  if (image::LevelOf(image, image::kMetadataFeature) < image::kLastCopyLevel &&
+      !state->HasLeader() && !image.FindBroker(broker.id())->fenced)
+    return false;
   return IsCoveredWithout(broker, partition);
 }
 

@@ -524,20 +524,20 @@ TEST_F(LogElectionTest, ADeposerWinsOnlyIfItHasEveryCommittedRecord) {
   EXPECT_THAT(Elect(), HasSubstr("led by 1"));
 }
 
-// One in-sync replica is enough, and broker 1 loses its disk after its report.
+// One in-sync replica is enough, and broker 3 loses its disk after its report.
 class LostWinnerTest : public LogElectionTest {
  protected:
   LostWinnerTest() : LogElectionTest(image::kLastCopyLevel) {
     Set("min.insync.replicas", "1");
-    SetRoles({.isr = {1}, .synced = true}, builder_);
+    SetRoles({.isr = {3}, .synced = true}, builder_);
     state_ = FirstPartition(builder_);
-    Report(1, {{0, 100}}, {0, 50});
-    Report(3, {{0, 40}});
+    Report(3, {{0, 100}}, {0, 50});
+    Report(1, {{0, 40}});
   }
 
   // Returns the roles after the registration, or why it is refused.
   std::string RegisterNewDisk() {
-    internal::v1::RegisterBroker registration = Registration(1, 7);
+    internal::v1::RegisterBroker registration = Registration(3, 7);
     registration.set_directory_id(image::TestId(77).ToString());
     PlanContext context = ContextOf(builder_);
     context.logs_of = [this](const TopicPartition&) { return Logs(); };
@@ -553,7 +553,7 @@ TEST_F(LostWinnerTest, ACompleteReplicaStaysEligible) {
   SetRoles({.isr = {2}, .synced = true}, builder_);
   state_ = FirstPartition(builder_);
   Report(2, {{0, 90}});
-  EXPECT_EQ(Elect(), "isr 1, eligible 2, led by 1");
+  EXPECT_EQ(Elect(), "isr 3, eligible 2, led by 3");
   Records records;
   AddDifference(key_, state_, after_, records);
   Apply(records, builder_);
@@ -562,9 +562,9 @@ TEST_F(LostWinnerTest, ACompleteReplicaStaysEligible) {
 
 TEST_F(LostWinnerTest, AnEqualLogBecomesEligibleIfItIsSynced) {
   Report(2, {{0, 100}});
-  EXPECT_EQ(Elect(), "isr 1, led by 1");
+  EXPECT_EQ(Elect(), "isr 3, led by 3");
   Report(2, {{0, 100}}).set_synced(true);
-  EXPECT_EQ(Elect(), "isr 1, eligible 2, led by 1");
+  EXPECT_EQ(Elect(), "isr 3, eligible 2, led by 3");
 }
 
 TEST_F(LostWinnerTest, AnEqualLogLetsTheNewDiskRegisterBeforeTheElection) {
@@ -575,9 +575,16 @@ TEST_F(LostWinnerTest, AnEqualLogLetsTheNewDiskRegisterBeforeTheElection) {
 }
 
 TEST_F(LostWinnerTest, AnEqualLogWinsIfTheReporterStaysAway) {
-  Apply(PlanFence(builder_.image(), BrokerId(1)), builder_);
+  Apply(PlanFence(builder_.image(), BrokerId(3)), builder_);
   Report(2, {{0, 100}}).set_synced(true);
-  EXPECT_EQ(Elect(3), "isr 2, eligible 1, led by 2");
+  EXPECT_EQ(Elect(3), "isr 2, eligible 3, led by 2");
+  EXPECT_EQ(after_.loss, image::RecordLoss());
+}
+
+TEST_F(LostWinnerTest, APowerCutWithoutALossEndsNoEligibility) {
+  state_ = StateOf({.isr = {2}});
+  Report(2, {{0, 90}}).set_history(LogReport::HISTORY_POWER_CUT);
+  EXPECT_EQ(Elect(), "isr 3, eligible 2, led by 3");
   EXPECT_EQ(after_.loss, image::RecordLoss());
 }
 
