@@ -10,6 +10,7 @@
 #ifndef BARNABAS_PROTO_TYPES_TEXT_H_
 #define BARNABAS_PROTO_TYPES_TEXT_H_
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -31,6 +32,9 @@ bool IsUtf8(std::string_view text);
 
 // Returns `text` with U+FFFD for each invalid sequence.
 std::string ToUtf8(std::string_view text);
+
+// Appends a code point as UTF-8.
+void AppendUtf8(uint32_t code, std::string* out);
 
 }  // namespace barnabas
 

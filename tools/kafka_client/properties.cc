@@ -13,7 +13,6 @@
 #include "absl/strings/str_split.h"
 #include "proto/types/error.h"
 #include "proto/types/text.h"
-#include "tools/cli/frame/text_decoder.h"
 
 namespace barnabas::kafka_client {
 namespace {
@@ -67,7 +66,7 @@ std::optional<std::string> TakeUnescaped(std::string_view& text,
       if ((low & 0xFC00) != 0xDC00) return std::nullopt;
       code = 0x10000 + ((*code & 0x3FF) << 10) + (low & 0x3FF);
     }
-    cli::AppendUtf8(*code, &result);
+    AppendUtf8(*code, &result);
   }
   return result;
 }
@@ -123,7 +122,7 @@ class JaasScanner {
               .ptr -
           digits.data();
       if (size > 0) {
-        cli::AppendUtf8(code, &word);
+        AppendUtf8(code, &word);
       } else {
         word += EscapedLetter(rest_[0], "tnrfabv");
       }

@@ -119,28 +119,6 @@ absl::StatusOr<TextEncoding> ParseTextEncoding(const std::string& name) {
                                  " -t UTF-8 FILE > NEW"));
 }
 
-void AppendUtf8(uint32_t code, std::string* out) {
-  const auto put = [out](uint32_t byte) {
-    out->push_back(static_cast<char>(byte));
-  };
-  if (code < 0x80) {
-    put(code);
-    return;
-  }
-  if (code < 0x800) {
-    put(0xc0 | code >> 6);
-  } else {
-    if (code < 0x10000) {
-      put(0xe0 | code >> 12);
-    } else {
-      put(0xf0 | code >> 18);
-      put(0x80 | (code >> 12 & 0x3f));
-    }
-    put(0x80 | (code >> 6 & 0x3f));
-  }
-  put(0x80 | (code & 0x3f));
-}
-
 absl::Status TextDecoder::Detect(bool at_end) {
   const std::string_view start = pending_;
   const auto may_become = [&](std::string_view mark) {

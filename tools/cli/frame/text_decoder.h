@@ -81,9 +81,6 @@ absl::StatusOr<std::string> ReadTextFile(const std::string& path);
 // The name of that file in messages.
 std::string InputName(const std::string& path);
 
-// Appends a code point as UTF-8.
-void AppendUtf8(uint32_t code, std::string* out);
-
 }  // namespace barnabas::cli
 
 #endif  // BARNABAS_TOOLS_CLI_FRAME_TEXT_DECODER_H_

@@ -10,10 +10,10 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "proto/types/text.h"
 #include "proto/types/units.h"
 #include "re2/re2.h"
 #include "tools/cli/frame/exit_code.h"
-#include "tools/cli/frame/text_decoder.h"
 
 namespace barnabas::cli {
 namespace {

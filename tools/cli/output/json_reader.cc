@@ -14,7 +14,6 @@
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
-#include "tools/cli/frame/text_decoder.h"
 
 namespace barnabas::cli {
 namespace {
