@@ -1,6 +1,7 @@
 #include "tools/kafka_client/sasl_login.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
@@ -13,7 +14,6 @@
 #include "storage/env/credentials/https_get.h"
 #include "storage/env/credentials/scram.h"
 #include "storage/env/tls/certificate.h"
-#include "tools/cli/output/tree.h"
 #include "tools/kafka_client/errors.h"
 
 namespace barnabas::kafka_client {
@@ -131,11 +131,13 @@ absl::StatusOr<BearerToken> RequestToken(const SaslSettings& settings,
                     "check the token endpoint; https.ca.location can name a "
                     "PEM file with its CA");
   // A body that is no JSON lacks all fields, which is reported.
-  const cli::Tree body =
-      cli::ParseJson(response->body).value_or(cli::Tree::Object());
-  const auto field = [&](const char* name) {
-    const cli::Tree* found = body.Find(name);
-    return found == nullptr ? "" : found->text;
+  const auto body = nlohmann::json::parse(response->body, nullptr,
+                                          /*allow_exceptions=*/false);
+  const auto field = [&](const char* name) -> std::string {
+    const auto found = body.find(name);
+    if (found == body.end()) return "";
+    if (found->is_number_integer()) return absl::StrCat(found->get<int64_t>());
+    return found->is_string() ? found->get<std::string>() : "";
   };
   if (response->status != 200) {
     const bool passing = response->status >= 500 || response->status == 429;
