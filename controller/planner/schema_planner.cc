@@ -91,6 +91,7 @@ class SchemaPlan {
 
   absl::StatusOr<v1::AlterSchemaSettingsResponse> Alter(
       const v1::AlterSchemaSettingsRequest& request) {
+    if (request.highest_reserved_id() != 0) return ReserveIds(request);
     const std::string& subject = request.subject();
     RETURN_IF_ERROR(subject.empty()
                         ? access::Check(context_.image.rules(), context_.caller,
@@ -134,6 +135,21 @@ class SchemaPlan {
  private:
   internal::v1::SchemaRecord* Add() {
     return records_.emplace_back().mutable_schema();
+  }
+
+  absl::StatusOr<v1::AlterSchemaSettingsResponse> ReserveIds(
+      const v1::AlterSchemaSettingsRequest& request) {
+    RETURN_IF_ERROR(access::Check(context_.image.rules(), context_.caller,
+                                  v1::OPERATION_ALTER, access::Cluster()));
+    const int64_t highest = request.highest_reserved_id();
+    if (highest < 0 || !request.subject().empty() || request.has_level() ||
+        request.has_mode())
+      return MakeError(ErrorCode::kInvalidRequest,
+                       "highest_reserved_id is negative, or is combined with a "
+                       "subject, a level or a mode",
+                       "reserve the ids in a separate call");
+    if (highest >= state_.next_id()) Add()->set_next_id(highest + 1);
+    return v1::AlterSchemaSettingsResponse();
   }
 
   static void Name(const Version& version,

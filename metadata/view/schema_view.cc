@@ -239,6 +239,8 @@ absl::StatusOr<v1::GetSchemaSettingsResponse> SchemaView::Settings(
   *response.mutable_own() = state_.OwnSettings(request.subject());
   *response.mutable_effective() = state_.EffectiveSettings(request.subject());
   if (!request.with_subjects()) return response;
+  response.set_highest_id(
+      static_cast<int32_t>(std::min<int64_t>(state_.next_id() - 1, INT32_MAX)));
   state_.settings().ForEach(
       [&](const std::string& subject, const v1::SchemaSettings& own) {
         if (!subject.empty() && MayRead(subject))

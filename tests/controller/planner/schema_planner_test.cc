@@ -118,6 +118,17 @@ TEST_F(SchemaPlannerTest, AnEarlierLevelStoresNoSchemas) {
       ErrorCode::kUnsupportedFeature);
 }
 
+TEST_F(SchemaPlannerTest, NewSchemasGetIdsAboveTheReservedOnes) {
+  Change reservation;
+  for (const int32_t id : {7, 3}) {
+    reservation.mutable_settings()->set_highest_reserved_id(id);
+    EXPECT_EQ(Submit(reservation), "0");
+  }
+  EXPECT_EQ(Submit(Adding("s", "a")), "8");
+  reservation.mutable_settings()->set_subject("s");
+  EXPECT_EQ(Submit(reservation), "INVALID_REQUEST");
+}
+
 }  // namespace
 
 }  // namespace barnabas::planner

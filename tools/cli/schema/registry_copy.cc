@@ -1,5 +1,6 @@
 #include "tools/cli/schema/registry_copy.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -11,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
@@ -30,8 +32,18 @@ using schema::Member;
 
 constexpr int kCopyLevelsMax = 16;
 
+// Ignores a value that cannot be the id of a schema.
+void RaiseHighestId(const Json& value, RegistryCopy& copy) {
+  int32_t id = 0;
+  if (absl::SimpleAtoi(
+          value.is_string() ? schema::StringOf(value) : schema::Shown(value),
+          &id))
+    copy.highest_id = std::max(copy.highest_id, id);
+}
+
 // Shared texts count once for each version.
 absl::Status AddToCopy(const Json& item, RegistryCopy& copy, size_t& bytes) {
+  RaiseHighestId(Member(item, "id"), copy);
   absl::StatusOr<v1::SchemaVersion> version = schema::FromConfluentJson(item);
   if (version.ok() && (version->id() == 0 || version->version() == 0))
     version =
@@ -155,6 +167,7 @@ absl::StatusOr<RegistryCopy> CopyOwnRegistry(client::SchemaAdmin& admin) {
   RegistryCopy copy{{listed.versions().begin(), listed.versions().end()},
                     {{"", settings.effective().level()}},
                     {}};
+  copy.highest_id = settings.highest_id();
   for (const v1::SchemaSettings& each : settings.subjects()) {
     if (each.level() != 0) copy.levels[each.subject()] = each.level();
   }
@@ -175,6 +188,12 @@ absl::StatusOr<RegistryCopy> CopyOtherRegistry(
     RETURN_IF_ERROR(other.CopySubject(schema::StringOf(subjects[i]),
                                       live.contains(subjects[i]), copy));
   }
+  if (copy.highest_id == 0) return copy;
+  const absl::StatusOr<Json> newest = other.Get(
+      absl::StrCat("/schemas/ids/", copy.highest_id, "?fetchMaxId=true"),
+      /*optional=*/true);
+  if (newest.ok()) RaiseHighestId(Member(*newest, "maxId"), copy);
+  copy.highest_id_error = newest.status();
   return copy;
 }
 
@@ -191,7 +210,10 @@ std::string FormatRegistryCopy(const RegistryCopy& copy) {
     if (!written.insert(each.id()).second) item.erase("schema");
     text += item.dump();
   }
-  return text + "\n]}\n";
+  text += "\n]";
+  if (copy.highest_id > (written.empty() ? 0 : *written.rbegin()))
+    absl::StrAppend(&text, ",\"highestId\":", copy.highest_id);
+  return text + "}\n";
 }
 
 absl::StatusOr<RegistryCopy> ParseRegistryCopy(const std::string& text) {
@@ -210,6 +232,7 @@ absl::StatusOr<RegistryCopy> ParseRegistryCopy(const std::string& text) {
     ASSIGN_OR_RETURN(copy.levels[each.key()],
                      schema::LevelNamed(schema::StringOf(*each)));
   }
+  RaiseHighestId(Member(file, "highestId"), copy);
   std::map<Json, Json> texts;
   for (const Json& item : items) {
     if (item.contains("schema")) texts[Member(item, "id")] = item["schema"];

@@ -6,9 +6,12 @@
 //
 // Each VERSION is an item of GET /schemas in Confluent's API, but only the
 // first one with an id has "schema". The empty subject has the default level.
+// The file also has "highestId" if the registry has used or reserved an id
+// above the ids of these versions.
 #ifndef BARNABAS_TOOLS_CLI_SCHEMA_REGISTRY_COPY_H_
 #define BARNABAS_TOOLS_CLI_SCHEMA_REGISTRY_COPY_H_
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
@@ -26,6 +29,11 @@ struct RegistryCopy {
   std::map<std::string, v1::CompatibilityLevel> levels;
   // One error for each version that could not be read.
   std::vector<absl::Status> refused;
+  // The highest id that records may have. It also covers refused versions and,
+  // if the source reports them, removed and hidden versions.
+  int32_t highest_id = 0;
+  // The error with which the source has answered the request for that id.
+  absl::Status highest_id_error = {};
 };
 
 absl::StatusOr<RegistryCopy> CopyOwnRegistry(client::SchemaAdmin& admin);

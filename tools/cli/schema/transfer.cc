@@ -85,6 +85,7 @@ class SchemaImporter {
     if (refused_ > 0 && !flags_.skip_invalid)
       return Refusal("nothing was imported",
                      "correct them, or import the others with --skip-invalid");
+    RETURN_IF_ERROR(ReserveIds(copy));
     if (!session_.dry_run()) {
       ASSIGN_OR_RETURN(added, Send(added, /*validate_only=*/false));
     }
@@ -166,6 +167,27 @@ class SchemaImporter {
         MakeError(ErrorCode::kInvalidRequest, AsStd(copy.status().message()),
                   "check the URL and --from-ca; no proxy is used"),
         static_cast<int>(ExitCode::kUnreachable));
+  }
+
+  // This step precedes the versions, so that neither a concurrent registration
+  // nor an interruption gives an id of the source to another schema.
+  absl::Status ReserveIds(const RegistryCopy& copy) {
+    if (!copy.highest_id_error.ok())
+      session_.WarnDespiteQuiet(absl::StrCat(
+          "only the ids up to ", copy.highest_id, " are reserved, because ",
+          copy.highest_id_error.message()));
+    if (copy.highest_id == 0) return absl::OkStatus();
+    v1::AlterSchemaSettingsRequest request;
+    request.set_highest_reserved_id(copy.highest_id);
+    request.set_validate_only(session_.dry_run());
+    const absl::Status reserved = admin_->AlterSchemaSettings(request).status();
+    // An older controller takes the request for an empty one.
+    if (CodeOf(reserved) != ErrorCode::kInvalidRequest)
+      return WithContext(reserved, "the ids of the source cannot be reserved");
+    session_.WarnDespiteQuiet(
+        "this cluster cannot reserve the ids of refused or removed versions; "
+        "upgrade it, and repeat the import before clients register schemas");
+    return absl::OkStatus();
   }
 
   // Returns the versions that are new.
