@@ -66,6 +66,10 @@ absl::Status CheckMirrorAppend(const v1::MirrorTopic* topic,
         "the topic has the state " + v1::MirrorState_Name(topic->state()),
         "barnabas mirror describe " + topic->mirror());
   if (entry.expected_end() == log_end.value()) return absl::OkStatus();
+  // One runner trims while others append.
+  if (!closing && entry.batches().empty() && entry.log_start() > 0 &&
+      entry.expected_end() < log_end.value())
+    return absl::OkStatus();
   return MakeError(ErrorCode::kVersionMismatch,
                    absl::StrCat("the log ends at offset ", log_end.value(),
                                 ", and not at ", entry.expected_end()),

@@ -1,6 +1,7 @@
 #include "controller/planner/mirror_planner.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <map>
 #include <set>
 #include <string>
@@ -18,6 +19,7 @@
 #include "controller/planner/topic_planner.h"
 #include "metadata/config/effective.h"
 #include "metadata/image/features.h"
+#include "metadata/image/schema_state.h"
 #include "metadata/view/mirror_board.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -32,6 +34,12 @@ namespace {
 constexpr size_t kMirrorNameBytesMax = 64;
 constexpr size_t kMirrorBytesMax = 64 * kKiB;
 constexpr size_t kStopCauseBytesMax = 500;
+constexpr int kMissedRangesMax = 10;
+// Copied records may have the ids of schemas that were never imported. These
+// margins differ from each other and from the margin of a recovery, because the
+// source may have skipped ids too.
+constexpr int64_t kFailoverSchemaIdMargin = 1'000'000;
+constexpr int64_t kPromotionSchemaIdMargin = 250'000;
 
 absl::Status CheckMirror(const v1::Mirror& mirror) {
   const std::string& name = mirror.name();
@@ -196,11 +204,28 @@ class MirrorPlan {
     }
     AddCreatedTopics();
     RETURN_IF_ERROR(AddConfigurations());
+    SkipSchemaIds();
     if (action == v1::MIRROR_ACTION_PROMOTE && !records_.empty() &&
         mirror_->access())
       (*records_.emplace_back().mutable_mirror()->mutable_mirror() = *mirror_)
           .set_access(false);
     return absl::OkStatus();
+  }
+
+  void SkipSchemaIds() {
+    if (schema_id_margin_ == 0) return;
+    const bool failover = schema_id_margin_ == kFailoverSchemaIdMargin;
+    const bool repeated =
+        std::ranges::any_of(topics_, [&](const image::TopicState* topic) {
+          return failover ? topic->mirror->failed_over() : !topic->IsReadOnly();
+        });
+    const int64_t next = context_.image.schemas().next_id();
+    // An earlier version may have switched a topic without skipping ids.
+    if (repeated && next > schema_id_margin_) return;
+    // Some ids must remain for new schemas.
+    records_.emplace_back().mutable_schema()->set_next_id(
+        next +
+        std::clamp<int64_t>((INT32_MAX - next) / 2, 0, schema_id_margin_));
   }
 
   void SetResult(const std::string& topic, const absl::Status& result) {
@@ -226,14 +251,21 @@ class MirrorPlan {
              change.settings().begin(), change.settings().end())) {
       const config::Setting* const setting =
           config::FindSetting(image::ConfigScope::kTopic, key);
-      if (setting != nullptr &&
-          value ==
-              (topic == nullptr
-                   ? config::EffectiveForNewTopic(context_.image, *setting, 1)
-                   : config::Effective(context_.image, *setting,
-                                       change.topic_id()))
-                  .value)
-        continue;
+      if (setting != nullptr) {
+        const config::EffectiveValue present =
+            topic == nullptr
+                ? config::EffectiveForNewTopic(context_.image, *setting, 1)
+                : config::Effective(context_.image, *setting,
+                                    change.topic_id());
+        // A topic's own value must outlast a change of the cluster's default.
+        const bool must_be_stored =
+            std::ranges::count(change.own_settings(), key) > 0 &&
+            (topic == nullptr ||
+             !context_.image
+                  .Settings(image::ConfigScope::kTopic, change.topic_id())
+                  .contains(key));
+        if (value == present.value && !must_be_stored) continue;
+      }
       v1::SettingValue& added = *list.Add();
       added.set_key(key);
       added.set_value(value);
@@ -270,9 +302,13 @@ class MirrorPlan {
       if (record.has_topic()) {
         v1::MirrorTopic& copy = *record.mutable_topic()->mutable_mirror();
         copy.set_mirror(request_.name());
-        copy.set_source_topic_id(
-            request_.topics(indexes_.at(record.topic().name()))
-                .source_topic_id());
+        const v1::MirrorTopicChange& change =
+            request_.topics(indexes_.at(record.topic().name()));
+        copy.set_source_topic_id(change.source_topic_id());
+        if (change.has_source_epoch() &&
+            image::LevelOf(context_.image, image::kMetadataFeature) >=
+                image::kLastCopyLevel)
+          copy.set_accepted_epoch(change.source_epoch());
         copy.set_state(v1::MIRROR_STATE_COPYING);
         copy.set_state_version(context_.offset.value());
         copy.set_caught_up_ms(context_.now_ms);
@@ -306,6 +342,7 @@ class MirrorPlan {
       copy.set_state_version(context_.offset.value());
     copy.set_state(*next);
     if (action == v1::MIRROR_ACTION_CONFIGURE) return Configure(*topic, change);
+    RETURN_IF_ERROR(ApplySourceHistory(change, copy));
     if (action == v1::MIRROR_ACTION_CATCH_UP ||
         action == v1::MIRROR_ACTION_VERIFY) {
       copy.set_unverified(
@@ -324,7 +361,10 @@ class MirrorPlan {
     if (action == v1::MIRROR_ACTION_RESUME) copy.clear_cause();
     if (action == v1::MIRROR_ACTION_FENCE)
       (*copy.mutable_fence() = change.fence()).DiscardUnknownFields();
-    if (action == v1::MIRROR_ACTION_FAIL_OVER) copy.set_failed_over(true);
+    if (action == v1::MIRROR_ACTION_FAIL_OVER) {
+      copy.set_failed_over(true);
+      schema_id_margin_ = kFailoverSchemaIdMargin;
+    }
     if (action == v1::MIRROR_ACTION_RETURN) copy.set_returned(true);
     if (action == v1::MIRROR_ACTION_PROMOTE && moves) {
       if (change.final_ends_size() != std::ssize(topic->partitions))
@@ -333,9 +373,37 @@ class MirrorPlan {
                                        change.final_ends_size(),
                                        " final ends"));
       *copy.mutable_final_ends() = change.final_ends();
+      if (!copy.failed_over()) schema_id_margin_ = kPromotionSchemaIdMargin;
     }
     Store(*topic, copy);
     return absl::OkStatus();
+  }
+
+  // Changes the accepted epoch or the missed offsets, if `change` has them.
+  absl::Status ApplySourceHistory(const v1::MirrorTopicChange& change,
+                                  v1::MirrorTopic& copy) const {
+    if (change.action() == v1::MIRROR_ACTION_ACCEPT_EPOCH) {
+      copy.set_accepted_epoch(
+          std::max(copy.accepted_epoch(), change.source_epoch()));
+    } else if (change.action() == v1::MIRROR_ACTION_RESUME &&
+               change.has_source_epoch()) {
+      copy.set_accepted_epoch(change.source_epoch());
+    } else if (change.action() == v1::MIRROR_ACTION_RECORD_MISSED) {
+      auto& all = *copy.mutable_missed();
+      for (const v1::MissedOffsets& range : change.missed()) {
+        const auto known = std::ranges::find_if(all, [&](const auto& each) {
+          return each.partition() == range.partition() &&
+                 each.begin() == range.begin();
+        });
+        v1::MissedOffsets& stored = known == all.end() ? *all.Add() : *known;
+        (stored = range).DiscardUnknownFields();
+        if (all.size() > kMissedRangesMax) all.erase(all.begin());
+      }
+    } else {
+      return absl::OkStatus();
+    }
+    return image::RequireLevel(context_.image, image::kLastCopyLevel,
+                               "accepting a loss of the source");
   }
 
   absl::Status Configure(const image::TopicState& topic,
@@ -394,6 +462,8 @@ class MirrorPlan {
   TopicCreation creation_{context_, /*kafka_rules=*/true};
   v1::AlterConfigRequest settings_;
   v1::AddPartitionsRequest growth_;
+  // It is 0 unless the call fails a topic over or promotes it.
+  int64_t schema_id_margin_ = 0;
   // The result, and the position of each topic in it.
   Records records_;
   v1::AlterMirrorResponse response_;

@@ -12,6 +12,7 @@
 #include "metadata/access/authorizer.h"
 #include "metadata/config/effective.h"
 #include "metadata/config/quantity.h"
+#include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
@@ -57,6 +58,9 @@ v1::DescribedMirrorTopic DescribeCopy(const image::ClusterImage& image,
   described.set_compacted(
       absl::StrContains(setting("cleanup.policy"), "compact"));
   if (!topic.IsReadOnly()) return described;
+  described.set_accept_epoch_due(
+      !copy.has_accepted_epoch() &&
+      image::LevelOf(image, image::kMetadataFeature) >= image::kLastCopyLevel);
   const int64_t age_ms = std::max<int64_t>(now_ms - copy.caught_up_ms(), 0);
   if (copy.caught_up()) described.mutable_progress()->set_lag_ms(age_ms);
   // Each stored time is a change of the metadata.

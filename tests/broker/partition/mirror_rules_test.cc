@@ -68,6 +68,18 @@ TEST(MirrorRulesTest, OnlyAFailoverAppendsToAClosedTopic) {
   EXPECT_FALSE(accepts());
 }
 
+TEST(MirrorRulesTest, ATrimSucceedsAfterTheAppendOfAnotherRunner) {
+  v1::MirrorBatches entry;
+  entry.set_expected_end(5);
+  entry.set_log_start(3);
+  v1::MirrorTopic topic;
+  topic.set_state(v1::MIRROR_STATE_COPYING);
+  EXPECT_TRUE(CheckMirrorAppend(&topic, entry, Offset(6)).ok());
+  EXPECT_FALSE(CheckMirrorAppend(&topic, entry, Offset(4)).ok());
+  entry.set_batches("a batch");
+  EXPECT_FALSE(CheckMirrorAppend(&topic, entry, Offset(6)).ok());
+}
+
 }  // namespace
 
 }  // namespace barnabas::broker

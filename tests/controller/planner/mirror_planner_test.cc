@@ -8,6 +8,7 @@
 
 #include "controller/planner/topic_planner.h"
 #include "metadata/image/features.h"
+#include "metadata/image/schema_state.h"
 #include "metadata/image/snapshot_bytes.h"
 #include "metadata/view/mirror_board.h"
 #include "proto/types/error.h"
@@ -186,6 +187,27 @@ TEST_F(MirrorPlannerTest, TheLagGrowsWhileTheRunnerIsSilent) {
   ASSERT_OK(board_.OnHeartbeat(builder_.image(), beat, now_ms_).status());
   EXPECT_EQ(view::FindingsOf(Described()).at(0).message(),
             "its records are up to 70 s behind the source");
+}
+
+TEST_F(MirrorPlannerTest, TheFirstPromotionAndTheFirstFailoverSkipSchemaIds) {
+  std::vector<int64_t> next_ids;
+  for (const char* action : {"CLOSE", "CLOSE", "FAIL_OVER", "FAIL_OVER"}) {
+    name_ += "t";
+    for (const char* step : {"COPY", action, action, "PROMOTE"})
+      ASSERT_EQ(Do(step), "");
+    next_ids.push_back(builder_.image().schemas().next_id());
+  }
+  EXPECT_EQ(next_ids,
+            (std::vector<int64_t>{250'001, 250'001, 1'250'001, 1'250'001}));
+}
+
+TEST_F(MirrorPlannerTest, AnEarlierLevelStoresNoEpochAndNoMissedOffsets) {
+  v1::MirrorTopicChange change;
+  change.set_source_epoch(3);
+  EXPECT_EQ(Do("COPY", change), "");
+  for (const char* action : {"ACCEPT_EPOCH", "RESUME", "RECORD_MISSED"})
+    EXPECT_EQ(Do(action, change), "UNSUPPORTED_FEATURE");
+  EXPECT_FALSE(Topic()->mirror->has_accepted_epoch());
 }
 
 }  // namespace
