@@ -327,6 +327,25 @@ class RegistryTest(unittest.TestCase):
             ''')
         run('barnabas dev run -- bash -e steps')
 
+    def test_an_import_reserves_refused_and_removed_ids(self):
+        self.register('kept', record('Kept'))
+        run('barnabas schema import - --skip-invalid', check=False,
+            feed=json.dumps([{'subject': 'refused', 'version': 1, 'id': 6000,
+                              'schema': 5}]))
+        Path('new.avsc').write_text(record('AfterImport'))
+        run('barnabas schema register removed new.avsc')
+        removed, = (each['id'] for each in json.loads(
+            run('barnabas schema export').stdout)['schemas']
+                    if each['subject'] == 'removed')
+        self.assertGreater(removed, 6000)
+        run('barnabas schema delete removed --permanent -y && '
+            'barnabas schema export > all.json')
+        for source in ('all.json', f'--from {self.urls[0]}'):
+            run(f'barnabas dev run -- bash -ec "barnabas schema import {source}'
+                '; barnabas schema export > after.json"')
+            after = json.loads(Path('after.json').read_text())
+            self.assertEqual(removed, after['highestId'])
+
     def test_an_import_skips_the_users_of_a_refused_version(self):
         self.register('inner', record('Inner', a='int'))
         done = run('barnabas schema import - --skip-invalid', check=False,
