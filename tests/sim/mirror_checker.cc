@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
+#include "tools/mirror/link.h"
 
 namespace barnabas::sim {
 namespace {
@@ -30,9 +31,10 @@ std::map<std::string, const SourceRecord*> ValuesOfCopy(const CopyLog& log) {
 void MirrorChecker::CheckContinues(const std::string& name, const CopyLog& log,
                                    const SourceRecord* last) {
   if (last == nullptr) return;
-  // A trim may remove only the beginning of the copy, and leaves no hole.
-  const int64_t from = log.records.empty() ? last->log->start_max()
-                                           : log.records.back()->offset + 1;
+  // A gap may have only offsets that the source has trimmed.
+  const int64_t from =
+      std::max(last->log->start_max(),
+               log.records.empty() ? 0 : log.records.back()->offset + 1);
   for (; last != nullptr && last->offset >= from; last = last->previous) {
     if (last->state != RecordState::kAborted && !last->compacted)
       return scheduler_->Violate("M1: the copy of ", name,
@@ -71,7 +73,9 @@ void MirrorChecker::OnBatch(const record::BatchView& batch, bool failover,
       return violate("M1", "is not committed");
     if (record.log != &copy->original->logs.at(partition))
       return violate("M2", "belongs to another topic");
-    if (!log.records.empty()) {
+    // The source forgets the epochs below its log start.
+    if (!log.records.empty() &&
+        log.records.back()->offset >= record.log->start_max()) {
       const SourceRecord* before = &record;
       while (before != nullptr && before->offset > log.records.back()->offset)
         before = before->previous;
@@ -107,20 +111,37 @@ void MirrorChecker::OnOffset(const TopicCopies& copies,
       std::min(commit.offset, input.logs.at(offset.partition()).end))
     return scheduler_->Violate("M3: ", what,
                                " is above its original or the copy");
-  if (!by_runner) return;
+  if (by_runner)
+    CheckReached(copies, {commit.at, commit.records}, "M3: " + what);
+}
+
+void MirrorChecker::OnDeletion(const TopicCopies& copies, const TopicCopy& copy,
+                               const SourceRecord& record,
+                               bool needs_checkpoint) {
+  const std::string what = absl::StrCat("the trim of offset ", record.offset,
+                                        " of ", copy.original->name);
+  if (copy.last_copies.contains(record.timestamp))
+    return scheduler_->Violate("M8: ", what, " deletes the last copy");
+  if (needs_checkpoint && record.offset < record.log->start_max())
+    CheckReached(copies, record.log->TrimOf(record.offset), "M7: " + what);
+}
+
+void MirrorChecker::CheckReached(const TopicCopies& copies,
+                                 MirrorSourceLog::Moment moment,
+                                 const std::string& what) {
   for (const auto& [id, output] : copies) {
-    if (output.awaited_since >= commit.at || output.original->deleted) continue;
+    if (output.awaited_since >= moment.at || output.original->deleted) continue;
     for (size_t i = 0; i < output.original->logs.size(); ++i) {
       const MirrorSourceLog& log = output.original->logs[i];
-      if (log.created_at() + MirrorSource::kDelayMax >= commit.at) continue;
+      if (log.created_at() + MirrorSource::kDelayMax >= moment.at) continue;
       const SourceRecord* last = log.last();
-      while (last != nullptr && last->timestamp >= commit.records)
+      while (last != nullptr && last->timestamp >= moment.records)
         last = last->previous;
       if (last != nullptr &&
           (i >= output.logs.size() || last->offset >= output.logs[i].end))
         return scheduler_->Violate(
-            "M3: ", what, " arrived before the older record at offset ",
-            last->offset, " of ", NameOfCopy(output, i));
+            what, " arrived before the older record at offset ", last->offset,
+            " of ", NameOfCopy(output, i));
     }
   }
 }
@@ -150,6 +171,9 @@ void MirrorChecker::OnChange(const v1::MirrorTopic& next, TopicCopy* copy) {
 
 void MirrorChecker::CheckStop(const TopicCopy& copy) {
   scheduler_->Count("stopped topics");
+  if (source_->restored() &&
+      copy.stored.cause().starts_with(mirror::kRestoredCause))
+    return scheduler_->Count("stops by restores");
   if (!copy.original->deleted &&
       std::ranges::none_of(copy.original->logs, [](const MirrorSourceLog& log) {
         return log.lost_fetched_batch() || log.damaged_answers() >= 3;
@@ -183,7 +207,13 @@ void MirrorChecker::CheckPromotion(const TopicCopy& copy) {
   CheckComplete(copy);
   for (int32_t i = 0; i < std::ssize(copy.logs); ++i) {
     const CopyLog& log = copy.logs[i];
-    const auto values = ValuesOfCopy(log);
+    auto values = ValuesOfCopy(log);
+    // A promotion cannot copy a trim that the source has lost.
+    std::erase_if(values, [](const auto& entry) {
+      const MirrorSourceLog& original = *entry.second->log;
+      return original.lost_trim() &&
+             entry.second->offset < original.start_max();
+    });
     for (const SourceRecord* record = copy.original->logs.at(i).last();
          record != nullptr && copy.original->compacted;
          record = record->previous) {

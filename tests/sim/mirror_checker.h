@@ -1,4 +1,4 @@
-// MirrorChecker: checks M1 to M6 for each change of the target.
+// MirrorChecker: checks M1 to M8 for each change of the target.
 //
 // It compares decoded records with the history of the source, and uses none of
 // the product's conversions. It reports violations to the scheduler.
@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -40,6 +41,9 @@ struct TopicCopy {
   absl::Duration closed_at;
   // A command has reported its promotion or failover to the operator.
   bool released = false;
+  // The timestamps of the records that it had when a restore removed them from
+  // the source, until the operator accepts this loss.
+  std::set<int64_t> last_copies;
 };
 // By the topic id in the target.
 using TopicCopies = std::map<std::string, TopicCopy>;
@@ -53,6 +57,9 @@ class MirrorChecker {
   void OnBatch(const record::BatchView& batch, bool failover, int32_t partition,
                TopicCopy* copy);
   void OnTrim(const TopicCopy& copy, int32_t partition);
+  // Call it for each record that a trim removes.
+  void OnDeletion(const TopicCopies& copies, const TopicCopy& copy,
+                  const SourceRecord& record, bool needs_checkpoint);
   void OnOffset(const TopicCopies& copies, const v1::GroupOffset& offset,
                 bool by_runner);
   // Stores the new metadata in `copy`.
@@ -68,6 +75,9 @@ class MirrorChecker {
   // Checks that `log` lacks nothing up to `last`.
   void CheckContinues(const std::string& name, const CopyLog& log,
                       const SourceRecord* last);
+  // Checks that the awaited copies have the records from before `moment`.
+  void CheckReached(const TopicCopies& copies, MirrorSourceLog::Moment moment,
+                    const std::string& what);
   void CheckStop(const TopicCopy& copy);
   void CheckPromotion(const TopicCopy& copy);
 

@@ -10,6 +10,7 @@
 #include "tools/mirror/offset_sync.h"
 #include "tools/mirror/promotion.h"
 #include "tools/mirror/record_copier.h"
+#include "tools/mirror/restore_check.h"
 #include "tools/mirror/topic_sync.h"
 
 namespace barnabas::sim {
@@ -21,7 +22,7 @@ constexpr int64_t kEventsPerMirrorStep = 16;
 constexpr absl::Duration kMirrorPauseMax = absl::Seconds(40);
 constexpr absl::Duration kCommandWaitMax = absl::Seconds(30);
 constexpr const char* kCommandNames[] = {"promote", "cancel", "fail over",
-                                         "resume"};
+                                         "resume", "accept the loss of"};
 
 Decisions BegunDecisions(const SimOptions& options) {
   Decisions decisions(options);
@@ -38,6 +39,8 @@ MirrorCluster::MirrorCluster(const SimOptions& options)
               {.fetches_by_name = decisions_.Chance(0.5), .unsteady = true}) {
   target_.set_metadata_delay(
       absl::Milliseconds(decisions_.Chance(0.5) ? 50 : 3000));
+  if (decisions_.Chance(0.3)) target_.set_retention(absl::Seconds(15));
+  if (decisions_.Chance(0.6)) target_.Upgrade();
 }
 
 MirrorProcess* MirrorCluster::StartProcess(bool is_runner) {
@@ -52,7 +55,8 @@ MirrorProcess* MirrorCluster::StartRunner() {
   const auto tasks = std::make_shared<mirror::CopyTasks>();
   scheduler_.Spawn([this, process, tasks] {
     mirror::TopicSync topics(process->link());
-    mirror::OffsetSync offsets(process->link(), absl::Seconds(3));
+    mirror::OffsetSync offsets(process->link(), absl::Seconds(3),
+                               absl::Seconds(5));
     while (process->Wait(absl::Seconds(1))) {
       const auto described = process->Describe();
       const auto found = process->Topics({}, -1);
@@ -107,6 +111,17 @@ void MirrorCluster::StepRunners() {
   }
 }
 
+void MirrorCluster::RestoreSource() {
+  scheduler_.Trace("the source is restored");
+  for (MirrorSource::Topic& topic : source_.topics()) {
+    const bool emptied = scheduler_.OneIn(2);
+    const int64_t lost_batches = scheduler_.OneIn(4) ? 3 : 0;
+    for (MirrorSourceLog& log : topic.logs) log.Restore(lost_batches, emptied);
+  }
+  source_.PublishRestore();
+  target_.OnRestore();
+}
+
 void MirrorCluster::DisturbSwitch() {
   using Kind = MirrorProcess::CallKind;
   for (int64_t i = 0; i < std::ssize(runners_); ++i) {
@@ -137,10 +152,11 @@ void MirrorCluster::StepOperator() {
       (busy && !hasty_))
     return;
   const Command command =
-      fails_over_ && decisions_.Chance(0.4)   ? Command::kFailOver
-      : decisions_.Chance(0.1)                ? Command::kResume
-      : decisions_.Chance(hasty_ ? 0.3 : 0.1) ? Command::kCancel
-                                              : Command::kPromote;
+      fails_over_ && decisions_.Chance(0.4)          ? Command::kFailOver
+      : source_.restored() && decisions_.Chance(0.3) ? Command::kAcceptLoss
+      : decisions_.Chance(0.1)                       ? Command::kResume
+      : decisions_.Chance(hasty_ ? 0.3 : 0.1)        ? Command::kCancel
+                                                     : Command::kPromote;
   const int64_t topic = decisions_.Chance(0.4) ? -1 : decisions_.Draw(0, 3);
   if (!decisions_.Take(kCommandNames[static_cast<int>(command)], topic)) return;
   if (command == Command::kPromote && decisions_.Chance(0.9))
@@ -178,6 +194,7 @@ absl::Status MirrorCluster::Execute(const mirror::Link& link, Command command,
     if ((topic.empty() || topic == each.name()) &&
         state != v1::MIRROR_STATE_PROMOTED &&
         (command != Command::kResume || stopped) &&
+        (command != Command::kAcceptLoss || stopped) &&
         (command != Command::kPromote || !stopped || !topic.empty()))
       topics.push_back(each);
   }
@@ -185,6 +202,8 @@ absl::Status MirrorCluster::Execute(const mirror::Link& link, Command command,
     case Command::kResume:
       return mirror::ChangeAll(
           link.target, mirror::ChangesOf(topics, v1::MIRROR_ACTION_RESUME));
+    case Command::kAcceptLoss:
+      return mirror::AcceptRecordLoss(link, topics, /*dry_run=*/false);
     case Command::kCancel:
       scheduler_.Count("cancellations");
       return mirror::CancelPromotion(link, topics);
@@ -269,6 +288,15 @@ std::string MirrorCluster::Backlog() {
   return "";
 }
 
+void MirrorCluster::DecideAboutRestore() {
+  const v1::DescribedMirror described = target_.Describe().value();
+  for (const mirror::CopiedTopic& topic : described.topics()) {
+    if (mirror::IsStoppedByRestore(topic) &&
+        !Await(Command::kAcceptLoss, topic.name()).ok())
+      Require(Command::kFailOver, topic.name());
+  }
+}
+
 void MirrorCluster::Heal() {
   scheduler_.Trace("the faults end");
   if (scheduler_.outcome().counts.contains("promotions"))
@@ -284,8 +312,10 @@ void MirrorCluster::Heal() {
   scheduler_.RunFor(MirrorSource::kDelayMax);
   workload_.Heal();
   scheduler_.RunFor(MirrorSource::kDelayMax);
-  for (int second = 0; second < 120 && !Backlog().empty(); ++second)
+  for (int second = 0; second < 120 && !Backlog().empty(); ++second) {
     scheduler_.RunFor(absl::Seconds(1));
+    DecideAboutRestore();
+  }
   if (!Backlog().empty())
     scheduler_.Violate("M6: without faults, the runner does not ", Backlog());
 }
@@ -319,6 +349,11 @@ MirrorOutcome MirrorCluster::Run(int64_t events) {
     workload_.Step();
     decisions_.BeginStep(scheduler_.now());
     StepRunners();
+    if (decisions_.Chance(0.0005) && decisions_.Take("raise the level"))
+      target_.Upgrade();
+    if (restores_ && decisions_.Chance(0.003) && !source_.restored() &&
+        decisions_.Take("restore the source"))
+      RestoreSource();
     if (step >= operator_from) StepOperator();
     scheduler_.RunFor(kMirrorStep);
   }

@@ -28,7 +28,7 @@ class MirrorCluster {
   MirrorOutcome Run(int64_t events);
 
  private:
-  enum class Command { kPromote, kCancel, kFailOver, kResume };
+  enum class Command { kPromote, kCancel, kFailOver, kResume, kAcceptLoss };
   struct Operation {
     MirrorProcess* process = nullptr;
     Command command = Command::kPromote;
@@ -39,6 +39,7 @@ class MirrorCluster {
   MirrorProcess* StartRunner();
   void Disturb(MirrorProcess* process, int64_t number, double rate);
   void StepRunners();
+  void RestoreSource();
   // Adds the faults that matter most when a command begins.
   void DisturbSwitch();
   void StepOperator();
@@ -50,6 +51,9 @@ class MirrorCluster {
 
   // The phase without faults.
   void Heal();
+  // Accepts the loss of each topic that a restore has stopped, or fails it
+  // over.
+  void DecideAboutRestore();
   absl::Status Await(Command command, const std::string& topic);
   void Require(Command command, const std::string& topic);
   // Says what the runner still has to do, or returns an empty string.
@@ -64,6 +68,7 @@ class MirrorCluster {
   // A hasty operator starts commands while others run, and cancels often.
   const bool hasty_ = decisions_.Chance(0.4);
   const bool fails_over_ = decisions_.Chance(0.4);
+  const bool restores_ = decisions_.Chance(0.3);
 
   // Also those that have ended.
   std::deque<MirrorProcess> processes_;

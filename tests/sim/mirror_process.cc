@@ -82,8 +82,8 @@ absl::StatusOr<mirror::SourceTopics> MirrorProcess::Topics(
               [&] { return source_->Topics(names, broker); });
 }
 
-std::vector<absl::StatusOr<mirror::Settings>> MirrorProcess::TopicSettings(
-    const std::vector<std::string>& names) {
+std::vector<absl::StatusOr<mirror::SourceSettings>>
+MirrorProcess::TopicSettings(const std::vector<std::string>& names) {
   return CallEach(CallKind::kTopics, names.size(),
                   [&] { return source_->TopicSettings(names); });
 }
@@ -165,7 +165,7 @@ mirror::Target::PendingAppend MirrorProcess::StartAppend(
     scheduler_->After(
         scheduler_->UpTo(Fails() ? kLatenessMax : kMirrorLatencyMax),
         [this, answers, i, entry = std::move(entries[i])] {
-          (*answers)[i] = target_->Append(entry, Fails());
+          (*answers)[i] = target_->Append(entry, Fails(), is_runner_);
         });
   }
   return
@@ -181,6 +181,12 @@ mirror::Target::PendingAppend MirrorProcess::StartAppend(
         }
         return ends;
       };
+}
+
+absl::StatusOr<std::vector<int64_t>> MirrorProcess::RetainedStarts(
+    const v1::DescribedMirrorTopic& topic) {
+  return Call(CallKind::kDescribe,
+              [&] { return target_->RetainedStarts(topic); });
 }
 
 absl::StatusOr<v1::TransactionRef> MirrorProcess::TakeTransactionalId() {

@@ -67,7 +67,7 @@ class MirrorProcess final : public mirror::Source,
 
   absl::StatusOr<mirror::SourceTopics> Topics(
       const std::vector<std::string>& names, int32_t broker) override;
-  std::vector<absl::StatusOr<mirror::Settings>> TopicSettings(
+  std::vector<absl::StatusOr<mirror::SourceSettings>> TopicSettings(
       const std::vector<std::string>& names) override;
   std::vector<absl::StatusOr<int64_t>> Bounds(
       const std::vector<mirror::SourcePosition>& positions,
@@ -91,6 +91,8 @@ class MirrorProcess final : public mirror::Source,
   absl::StatusOr<v1::AlterMirrorResponse> Alter(
       v1::AlterMirrorRequest request) override;
   PendingAppend StartAppend(std::vector<v1::MirrorBatches> entries) override;
+  absl::StatusOr<std::vector<int64_t>> RetainedStarts(
+      const v1::DescribedMirrorTopic& topic) override;
   absl::StatusOr<v1::TransactionRef> TakeTransactionalId() override;
   MirrorTarget::Refusals CommitOffsets(
       const mirror::GroupOffsets& offsets,

@@ -33,7 +33,9 @@ bool MirrorOutcome::IsBusy() const {
       "promotions",           "refused appends",
       "refused producers",    "runs that promote during faults",
       "stopped topics",       "trims",
-      "truncations"};
+      "truncations",          "restores",
+      "stops by restores",    "accepted losses",
+      "stalled checkpoints"};
   return std::ranges::all_of(
       kEvents, [this](const char* event) { return counts.contains(event); });
 }

@@ -71,6 +71,13 @@ void MirrorSource::PublishMetadata() {
   }
 }
 
+void MirrorSource::PublishRestore() {
+  restored_ = true;
+  scheduler_->Count("restores");
+  PublishMetadata();
+  metadata_ = {{-absl::InfiniteDuration(), metadata_.rbegin()->second}};
+}
+
 void MirrorSource::CommitOffset(const std::string& group,
                                 const mirror::PartitionName& name,
                                 int64_t offset) {
@@ -94,21 +101,24 @@ absl::StatusOr<mirror::SourceTopics> MirrorSource::Topics(
   return found;
 }
 
-std::vector<absl::StatusOr<mirror::Settings>> MirrorSource::TopicSettings(
+std::vector<absl::StatusOr<mirror::SourceSettings>> MirrorSource::TopicSettings(
     const std::vector<std::string>& names) {
-  std::vector<absl::StatusOr<mirror::Settings>> results;
+  std::vector<absl::StatusOr<mirror::SourceSettings>> results;
   for (const std::string& name : names) {
     const Topic* const topic = Find(name);
     if (topic == nullptr) {
       results.emplace_back(UnknownAtSource());
       continue;
     }
-    results.emplace_back(mirror::Settings{
+    mirror::Settings effective = topic->own_settings;
+    effective.merge(mirror::Settings{
         {"cleanup.policy", topic->compacted ? "compact,delete" : "delete"},
         {"delete.retention.ms", absl::StrCat(absl::ToInt64Milliseconds(
                                     MirrorSourceLog::kTombstoneRetention))},
         {"retention.bytes", "-1"},
         {"retention.ms", "7776000000"}});
+    results.emplace_back(
+        mirror::SourceSettings{effective, topic->own_settings});
   }
   return results;
 }

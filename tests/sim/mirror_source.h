@@ -36,6 +36,7 @@ class MirrorSource : public mirror::Source {
     bool compacted = false;
     bool deleted = false;
     std::deque<MirrorSourceLog> logs = {};
+    mirror::Settings own_settings = {};
   };
   // The metadata of a committed offset is its index in commits().
   struct Commit {
@@ -57,6 +58,7 @@ class MirrorSource : public mirror::Source {
   const SourceHistory& history() const { return history_; }
   const std::vector<Commit>& commits() const { return commits_; }
   std::map<std::string, Group>& groups() { return groups_; }
+  bool restored() const { return restored_; }
   // Also the deleted ones.
   std::deque<Topic>& topics() { return topics_; }
   // Returns nullptr if the topic does not exist.
@@ -71,12 +73,14 @@ class MirrorSource : public mirror::Source {
   void AddPartition(Topic* topic, int64_t start = 0);
   // Call it after an election.
   void PublishMetadata();
+  // Call it after restoring all logs. No broker keeps older metadata.
+  void PublishRestore();
   void CommitOffset(const std::string& group, const mirror::PartitionName& name,
                     int64_t offset);
 
   absl::StatusOr<mirror::SourceTopics> Topics(
       const std::vector<std::string>& names, int32_t broker) override;
-  std::vector<absl::StatusOr<mirror::Settings>> TopicSettings(
+  std::vector<absl::StatusOr<mirror::SourceSettings>> TopicSettings(
       const std::vector<std::string>& names) override;
   std::vector<absl::StatusOr<int64_t>> Bounds(
       const std::vector<mirror::SourcePosition>& positions,
@@ -105,6 +109,7 @@ class MirrorSource : public mirror::Source {
   const Options options_;
 
   SourceHistory history_;
+  bool restored_ = false;
   std::deque<Topic> topics_;
   // By the time of each change.
   std::map<absl::Duration, mirror::SourceTopics> metadata_ = {

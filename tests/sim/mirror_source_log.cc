@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "metadata/image/recovery.h"
 #include "proto/types/error.h"
 #include "storage/record/batch_builder.h"
 #include "storage/record/batch_filter.h"
@@ -50,6 +51,7 @@ void MirrorSourceLog::Produce(int64_t count, int64_t producer) {
   for (int64_t i = 0; i < count; ++i) {
     last_ = &history_->emplace_back(
         SourceRecord{this, last_, std::ssize(*history_), end_ + i, producer});
+    last_->produced_at = scheduler_->now();
     // Keys fall out of use, so that some tombstones remain their last records.
     last_->key = absl::StrCat("k", end_ / 8 + scheduler_->Draw(0, 6));
     if (!scheduler_->OneIn(3)) last_->value = absl::StrCat(last_->timestamp);
@@ -79,6 +81,8 @@ void MirrorSourceLog::EndTransaction(int64_t producer, bool commit) {
 void MirrorSourceLog::Trim(int64_t start) {
   previous_start_ = std::exchange(start_, std::clamp(start, start_, end_));
   start_max_ = std::max(start_max_, start_);
+  trims_.try_emplace(start_max_,
+                     Moment{scheduler_->now(), std::ssize(*history_)});
 }
 
 void MirrorSourceLog::Compact() {
@@ -162,11 +166,24 @@ void MirrorSourceLog::RepeatMarkers() {
 void MirrorSourceLog::Elect(int32_t broker, int64_t lost_batches,
                             bool lacks_trim) {
   if (lacks_trim) start_ = previous_start_;
+  lost_trim_ |= start_ < start_max_;
   Truncate(lost_batches);
   leader_ = {broker, leader_.epoch + 1};
   epochs_[leader_.epoch] = end_;
   RepeatMarkers();
   ++scheduler_->outcome().terms;
+}
+
+void MirrorSourceLog::Restore(int64_t lost_batches, bool emptied) {
+  SourceRecord* record = last_;
+  Truncate(lost_batches);
+  for (; record != nullptr && record->offset >= start_max_;
+       record = record->previous)
+    record->lost_in_restore = emptied || record->offset >= end_;
+  if (emptied) Trim(end_);
+  previous_start_ = start_;
+  leader_.epoch += image::kRecoveryEpochMargin;
+  Elect(leader_.broker, 0, /*lacks_trim=*/false);
 }
 
 mirror::EpochEnd MirrorSourceLog::EndOfEpoch(int32_t epoch) const {

@@ -35,6 +35,9 @@ struct SourceRecord {
   std::optional<std::string> value = std::nullopt;
   State state = State::kCommitted;
   bool compacted = false;
+  absl::Duration produced_at = {};
+  // It is true if a restore has removed the record, and no trim had done so.
+  bool lost_in_restore = false;
 };
 // All records of a run, by timestamp.
 using SourceHistory = std::deque<SourceRecord>;
@@ -42,6 +45,12 @@ using SourceHistory = std::deque<SourceRecord>;
 class MirrorSourceLog {
  public:
   static constexpr absl::Duration kTombstoneRetention = absl::Seconds(20);
+
+  // A time, and the size of the history at that time.
+  struct Moment {
+    absl::Duration at;
+    int64_t records = 0;
+  };
 
   MirrorSourceLog(MirrorScheduler* scheduler, SourceHistory* history,
                   int32_t broker, int64_t start);
@@ -56,6 +65,12 @@ class MirrorSourceLog {
   const SourceRecord* last() const { return last_; }
   // Whether a truncation has removed a batch that somebody had fetched.
   bool lost_fetched_batch() const { return lost_fetched_batch_; }
+  // Whether an election has lowered the log start.
+  bool lost_trim() const { return lost_trim_; }
+  // When the log start first passed `offset`, which is below start_max().
+  Moment TrimOf(int64_t offset) const {
+    return trims_.upper_bound(offset)->second;
+  }
   int damaged_answers() const { return damaged_answers_; }
 
   // Appends a batch, in a transaction unless `producer` is -1.
@@ -67,6 +82,9 @@ class MirrorSourceLog {
   // The new leader lacks the newest `lost_batches` batches, unless they were
   // compacted. With `lacks_trim`, it has the previous log start.
   void Elect(int32_t broker, int64_t lost_batches, bool lacks_trim);
+  // The backup lacks the newest `lost_batches` batches. If it is `emptied`, it
+  // has only the end offset.
+  void Restore(int64_t lost_batches, bool emptied);
 
   // Flips a bit in each of the next answers that have batches.
   void Damage(int64_t answers) { damage_ = answers; }
@@ -109,10 +127,13 @@ class MirrorSourceLog {
   std::map<int32_t, int64_t> epochs_;
   std::map<int64_t, int64_t> open_;
   std::vector<Transaction> ended_;
+  // By each value that `start_max_` has had.
+  std::map<int64_t, Moment> trims_;
 
   // Faults.
   int64_t fetched_end_ = 0;
   bool lost_fetched_batch_ = false;
+  bool lost_trim_ = false;
   int64_t damage_ = 0;
   int damaged_answers_ = 0;
   int64_t races_ = 0;

@@ -2,11 +2,13 @@
 
 #include <glog/logging.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/partition/mirror_rules.h"
 #include "controller/planner/mirror_planner.h"
 #include "metadata/image/features.h"
+#include "metadata/image/recovery.h"
 #include "metadata/view/mirror_board.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -30,6 +32,20 @@ MirrorTarget::MirrorTarget(MirrorScheduler* scheduler, MirrorSource* source)
   mirror.set_groups(".*");
   const absl::Status created = MirrorTarget::Alter(std::move(request)).status();
   CHECK(created.ok()) << created;
+}
+
+void MirrorTarget::Upgrade() {
+  internal::v1::ClusterRecord record;
+  record.mutable_feature_level()->set_name(image::kMetadataFeature);
+  record.mutable_feature_level()->set_level(image::kReleasedLevel);
+  metadata_.Append({record});
+}
+
+void MirrorTarget::OnRestore() {
+  for (auto& [id, copy] : copies_)
+    for (const CopyLog& log : copy.logs)
+      for (const SourceRecord* record : log.records)
+        if (record->lost_in_restore) copy.last_copies.insert(record->timestamp);
 }
 
 int64_t MirrorTarget::WallTimeMs() const {
@@ -56,6 +72,11 @@ absl::StatusOr<v1::AlterMirrorResponse> MirrorTarget::Alter(
     scheduler_->Trace(v1::MirrorAction_Name(change.action()), " ",
                       change.topic(), " ", change.cause(),
                       result.error().message());
+    if (!result.has_error() && change.action() == v1::MIRROR_ACTION_RESUME &&
+        change.source_epoch() >= image::kRecoveryEpochMargin) {
+      scheduler_->Count("accepted losses");
+      copies_.at(change.topic_id()).last_copies.clear();
+    }
     if (!result.has_error() && !plan.records.empty())
       Publish(*metadata_.image().FindTopic(change.topic()));
   }
@@ -80,7 +101,8 @@ void MirrorTarget::Publish(const image::TopicState& topic) {
   }
 }
 
-absl::Status MirrorTarget::Store(const v1::MirrorBatches& entry, bool fails) {
+absl::Status MirrorTarget::Store(const v1::MirrorBatches& entry, bool fails,
+                                 bool by_runner) {
   TopicCopy& copy = copies_.at(entry.topic_id());
   CopyLog& log = copy.logs.at(entry.partition());
   if (log.known_version < 0)
@@ -109,15 +131,22 @@ absl::Status MirrorTarget::Store(const v1::MirrorBatches& entry, bool fails) {
   if (fails) return MakeError(ErrorCode::kNotLeader, "the leader has changed");
   if (entry.log_start() <= log.start) return absl::OkStatus();
   log.start = entry.log_start();
-  while (!log.records.empty() && log.records.front()->offset < log.start)
-    log.records.pop_front();
+  for (; !log.records.empty() && log.records.front()->offset < log.start;
+       log.records.pop_front()) {
+    const SourceRecord& record = *log.records.front();
+    const bool expired = record.produced_at + retention_ <= scheduler_->now();
+    checker_.OnDeletion(copies_, copy, record,
+                        /*needs_checkpoint=*/by_runner && !expired &&
+                            record.offset < entry.expected_end());
+  }
   scheduler_->Count("trims");
   checker_.OnTrim(copy, entry.partition());
   return absl::OkStatus();
 }
 
-v1::MirrorEnd MirrorTarget::Append(const v1::MirrorBatches& entry, bool fails) {
-  const absl::Status stored = Store(entry, fails);
+v1::MirrorEnd MirrorTarget::Append(const v1::MirrorBatches& entry, bool fails,
+                                   bool by_runner) {
+  const absl::Status stored = Store(entry, fails, by_runner);
   const TopicCopy& copy = copies_.at(entry.topic_id());
   const CopyLog& log = copy.logs[entry.partition()];
   if (entry.has_expected_end())
@@ -144,8 +173,22 @@ mirror::Target::PendingAppend MirrorTarget::StartAppend(
   std::vector<v1::MirrorEnd> ends;
   ends.reserve(entries.size());
   for (const v1::MirrorBatches& entry : entries)
-    ends.push_back(Append(entry, /*fails=*/false));
+    ends.push_back(Append(entry, /*fails=*/false, /*by_runner=*/false));
   return [ends] { return ends; };
+}
+
+absl::StatusOr<std::vector<int64_t>> MirrorTarget::RetainedStarts(
+    const v1::DescribedMirrorTopic& topic) {
+  scheduler_->Count("stalled checkpoints");
+  std::vector<int64_t> starts;
+  for (const CopyLog& log : copies_.at(topic.id()).logs) {
+    const auto kept =
+        std::ranges::find_if(log.records, [&](const SourceRecord* record) {
+          return record->produced_at + retention_ > scheduler_->now();
+        });
+    starts.push_back(kept == log.records.end() ? log.end : (*kept)->offset);
+  }
+  return starts;
 }
 
 absl::StatusOr<v1::TransactionRef> MirrorTarget::TakeTransactionalId() {

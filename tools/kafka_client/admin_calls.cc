@@ -18,13 +18,14 @@ namespace {
 // Values of Kafka's protocol.
 constexpr int8_t kTopicResource = 2;
 constexpr int8_t kBrokerResource = 4;
+constexpr int8_t kValueOfTopic = 1;
 constexpr int8_t kDefaultValue = 5;
 constexpr int8_t kAnyInAclFilter = 1;
 constexpr int8_t kAnyQuotaName = 2;
 
 constexpr size_t kItemsPerRequest = 500;
 
-absl::StatusOr<mirror::Settings> SettingsOf(
+absl::StatusOr<mirror::SourceSettings> SettingsOf(
     const kafka::DescribeConfigsResponse& response, int8_t type,
     const std::string& name, bool with_defaults) {
   const auto matches = [&](const auto& result) {
@@ -39,12 +40,15 @@ absl::StatusOr<mirror::Settings> SettingsOf(
     return WrongResponse("lacks or repeats " + subject);
   const auto& result = *std::find_if(results.begin(), results.end(), matches);
   RETURN_IF_ERROR(StatusOf(result.error_code, subject, result.error_message));
-  mirror::Settings settings;
+  mirror::SourceSettings settings;
   for (const auto& config : result.configs) {
     if (!with_defaults && config.config_source == kDefaultValue) continue;
     if (type == kTopicResource && !config.value) continue;
-    settings[ToUtf8(config.name)] =
+    const std::string key = ToUtf8(config.name);
+    settings.effective[key] =
         config.is_sensitive ? "" : ToUtf8(config.value.value_or(""));
+    if (config.config_source == kValueOfTopic)
+      settings.own[key] = settings.effective[key];
   }
   return settings;
 }
@@ -207,9 +211,9 @@ absl::StatusOr<std::map<mirror::PartitionName, int64_t>> ReplicaSizes(
 
 }  // namespace
 
-Results<mirror::Settings> ReadTopicSettings(
+Results<mirror::SourceSettings> ReadTopicSettings(
     BrokerPool& pool, const std::vector<std::string>& names) {
-  Results<mirror::Settings> results;
+  Results<mirror::SourceSettings> results;
   while (results.size() < names.size()) {
     const auto part =
         absl::MakeSpan(names).subspan(results.size(), kItemsPerRequest);
@@ -237,7 +241,9 @@ absl::StatusOr<mirror::Settings> ReadBrokerSettings(BrokerPool& pool,
   const kafka::DescribeConfigsRequest request{
       .resources = {{kBrokerResource, name, std::nullopt}}};
   ASSIGN_OR_RETURN(const auto reply, pool.Call(broker, request));
-  return SettingsOf(reply, kBrokerResource, name, with_defaults);
+  ASSIGN_OR_RETURN(mirror::SourceSettings settings,
+                   SettingsOf(reply, kBrokerResource, name, with_defaults));
+  return std::move(settings.effective);
 }
 
 absl::StatusOr<std::vector<v1::Acl>> ReadAcls(BrokerPool& pool) {

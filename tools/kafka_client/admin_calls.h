@@ -17,7 +17,7 @@
 
 namespace barnabas::kafka_client {
 
-Results<mirror::Settings> ReadTopicSettings(
+Results<mirror::SourceSettings> ReadTopicSettings(
     BrokerPool& pool, const std::vector<std::string>& names);
 absl::StatusOr<mirror::Settings> ReadBrokerSettings(BrokerPool& pool,
                                                     bool with_defaults);

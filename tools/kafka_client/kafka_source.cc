@@ -41,7 +41,7 @@ class PooledSource final : public KafkaSource {
     ASSIGN_OR_RETURN(const auto metadata, pool_.Metadata(broker, asked));
     return TopicsOf(metadata, names);
   }
-  Results<mirror::Settings> TopicSettings(
+  Results<mirror::SourceSettings> TopicSettings(
       const std::vector<std::string>& names) override {
     return ReadTopicSettings(pool_, names);
   }

@@ -1,5 +1,7 @@
 #include "tools/mirror/link.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -8,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
@@ -74,12 +77,20 @@ bool IsOriginal(const CopiedTopic& topic, const SourceTopic& found) {
   return found.error.ok() && (id.empty() || id == found.id);
 }
 
+bool IsStoppedByRestore(const CopiedTopic& topic) {
+  return topic.copy().state() == v1::MIRROR_STATE_STOPPED &&
+         topic.copy().cause().starts_with(kRestoredCause);
+}
+
 absl::Status StoppedError(const CopiedTopic& topic) {
   return MakeError(
       ErrorCode::kWrongMirrorState,
       "topic " + topic.name() + " has stopped: " + topic.copy().cause(),
-      "keep the copy with mirror failover, replace it with mirror recopy, or "
-      "repair the source and use mirror resume");
+      absl::StrCat("keep the copy with mirror failover, replace it with mirror "
+                   "recopy, or ",
+                   IsStoppedByRestore(topic)
+                       ? "use mirror resume --allow-record-loss"
+                       : "repair the source and use mirror resume"));
 }
 
 bool NeedsOperator(const absl::Status& failure) {
@@ -136,6 +147,8 @@ std::vector<absl::Status> ChangeEach(
          i < changes.size() && request.topics_size() < kChangesPerCallMax &&
          partitions < kPartitionsPerTopicMax / 2;
          ++i) {
+      CHECK_EQ(changes[i].action(), changes[0].action())
+          << "all changes have one action";
       *request.add_topics() = changes[i];
       partitions += changes[i].partitions();
     }
@@ -159,7 +172,13 @@ absl::Status ChangeAll(Target* target,
 
 TopicEnds SourceEnds(Source* source, const CopiedTopics& topics, Bound bound) {
   if (topics.empty()) return {};
-  const auto found = source->Topics(NamesOf(topics), -1);
+  return EndsAtLeaders(source, topics, source->Topics(NamesOf(topics), -1),
+                       bound);
+}
+
+TopicEnds EndsAtLeaders(Source* source, const CopiedTopics& topics,
+                        const absl::StatusOr<SourceTopics>& found,
+                        Bound bound) {
   TopicEnds ends;
   std::vector<SourcePosition> positions;
   for (const CopiedTopic& topic : topics) {
@@ -181,6 +200,7 @@ TopicEnds SourceEnds(Source* source, const CopiedTopics& topics, Bound bound) {
            i < std::ssize(there.leaders) ? there.leaders[i] : SourceLeader()});
   }
   const auto bounds = source->Bounds(positions, bound);
+  CHECK_EQ(bounds.size(), positions.size()) << "each position has a result";
   for (size_t i = 0; i < positions.size(); ++i)
     AddEnd(bounds[i], &ends[positions[i].name.topic]);
   return ends;

@@ -66,9 +66,13 @@ using TopicEnds = std::map<std::string, absl::StatusOr<std::vector<int64_t>>>;
 
 // Whether `found` is the topic of which `topic` is a copy.
 bool IsOriginal(const CopiedTopic& topic, const SourceTopic& found);
-// The same for the topic with this name and id of the source, with the cause.
+// Fails unless `found` has a topic with this name and this id of the source.
 absl::Status CheckOriginal(const std::string& name, const std::string& id,
                            const absl::StatusOr<SourceTopics>& found);
+// The cause of a stop begins with this text if a restored source lacks records.
+// Unlike a field, the text can be stored at every feature level.
+inline constexpr char kRestoredCause[] = "the source was restored";
+bool IsStoppedByRestore(const CopiedTopic& topic);
 // Says why a topic has stopped, and what the operator can do.
 absl::Status StoppedError(const CopiedTopic& topic);
 CopiedTopics TopicsIn(const v1::DescribedMirror& mirror, v1::MirrorState state);
@@ -81,7 +85,7 @@ std::vector<v1::MirrorTopicChange> ChangesOf(const CopiedTopics& topics,
 // Sends any number of changes with one action, and returns the result of each.
 std::vector<absl::Status> ChangeEach(
     Target* target, const std::vector<v1::MirrorTopicChange>& changes);
-// The same, but returns the first error.
+// Sends the changes as ChangeEach does, and returns the first error.
 absl::Status ChangeAll(Target* target,
                        const std::vector<v1::MirrorTopicChange>& changes);
 
@@ -93,6 +97,9 @@ std::vector<v1::MirrorBatches> QueriesOf(const CopiedTopics& topics,
 // its present state yet.
 TopicEnds SourceEnds(Source* source, const CopiedTopics& topics, Bound bound);
 TopicEnds CopyEnds(Target* target, const CopiedTopics& topics);
+// Works like SourceEnds, but only the leaders and epochs in `found` may answer.
+TopicEnds EndsAtLeaders(Source* source, const CopiedTopics& topics,
+                        const absl::StatusOr<SourceTopics>& found, Bound bound);
 
 // The offsets that `copy` lacks. A missing partition counts as empty.
 int64_t LagOf(const std::vector<int64_t>& copy,

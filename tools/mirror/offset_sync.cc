@@ -1,5 +1,7 @@
 #include "tools/mirror/offset_sync.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 #include <map>
 #include <set>
@@ -13,6 +15,7 @@
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
+#include "tools/mirror/restore_check.h"
 
 namespace barnabas::mirror {
 namespace {
@@ -68,25 +71,40 @@ GroupOffsets OffsetsWithin(const SourceGroups& groups,
 void OffsetSync::Step(const v1::DescribedMirror& mirror) {
   const CopiedTopics copying = TopicsIn(mirror, v1::MIRROR_STATE_COPYING);
   const absl::Duration at = link_.host->Now();
-  const bool due = !snapshot_.has_value() && at >= snapshot_due_;
+  const bool due = !checkpoint_.has_value() && at >= checkpoint_due_;
+  TopicEnds starts;
+  if (due) starts = SourceEnds(link_.source, copying, Bound::kLogStart);
   absl::StatusOr<SourceGroups> groups = SourceGroups();
   // An offset appears only after the records of its transaction, so the offsets
   // of unfinished transactions need not be awaited.
   if (due)
     groups = GroupsOf(link_.source, mirror.mirror(), copying, /*stable=*/false);
+  // Trusted watermarks show that no restore has preceded the earlier reads.
   const TopicEnds source =
-      SourceEnds(link_.source, copying, Bound::kHighWatermark);
+      due ? TrustedEnds(link_, copying, Bound::kHighWatermark)
+          : SourceEnds(link_.source, copying, Bound::kHighWatermark);
   if (!groups.ok()) {
     link_.host->Warn("group offsets", groups.status());
   } else if (due) {
-    snapshot_ = {at, *std::move(groups), copying, source};
-    snapshot_due_ = at + interval_;
+    checkpoint_ = {at, std::move(starts), *std::move(groups), copying, source};
+    checkpoint_due_ = at + interval_;
   }
   const TopicEnds copy = CopyEnds(link_.target, copying);
   Measure(copying, at, source, copy);
   ReportOpenTransactions(copying, copy);
   FindLateWrites(mirror);
-  if (snapshot_.has_value()) TryCommit(copying, source, copy);
+  if (checkpoint_.has_value()) TryCommit(copying, source, copy);
+  trimmer_.ApplyRetention(copying);
+  waiting_since_ = std::min(waiting_since_, link_.host->Now());
+  if (at - waiting_since_ >= kStallTimeout)
+    link_.host->Warn(
+        "checkpoint",
+        MakeError(ErrorCode::kTransactionBusy,
+                  absl::StrCat("group offsets and trims have waited for ",
+                               absl::ToInt64Seconds(at - waiting_since_), " s"),
+                  "look for a topic that lags, and for other problems, with "
+                  "barnabas mirror describe " +
+                      mirror.mirror().name()));
 }
 
 void OffsetSync::Measure(const CopiedTopics& topics, absl::Duration at,
@@ -181,11 +199,12 @@ void OffsetSync::FindLateWrites(const v1::DescribedMirror& mirror) {
 
 void OffsetSync::TryCommit(const CopiedTopics& copying, const TopicEnds& source,
                            const TopicEnds& copy) {
+  CHECK(checkpoint_.has_value()) << "a checkpoint has begun";
   const std::set<std::string> ids = IdsOf(copying);
   CopiedTopics reached;
-  for (const CopiedTopic& topic : snapshot_->topics) {
+  for (const CopiedTopic& topic : checkpoint_->topics) {
     if (!ids.contains(topic.id())) continue;
-    const auto& wanted = snapshot_->ends.at(topic.name());
+    const auto& wanted = checkpoint_->ends.at(topic.name());
     const auto& here = copy.at(topic.name());
     const auto& there = source.at(topic.name());
     if (wanted.ok() && here.ok() && LagOf(*here, *wanted) == 0) {
@@ -193,31 +212,54 @@ void OffsetSync::TryCommit(const CopiedTopics& copying, const TopicEnds& source,
     } else if (topic.copy().caught_up() ||
                topics_[topic.id()].reached_at.has_value()) {
       if (!wanted.ok() || (there.ok() && LagOf(*there, *wanted) > 0))
-        snapshot_.reset();
+        checkpoint_.reset();
       return;
     }
   }
-  const Snapshot snapshot = *std::exchange(snapshot_, std::nullopt);
-  const absl::Status committed = Commit(snapshot, reached);
-  if (!committed.ok()) return link_.host->Warn("group offsets", committed);
-  groups_at_ = snapshot.at;
-  if (reached.size() == snapshot.topics.size()) complete_at_ = snapshot.at;
+  Complete(*std::exchange(checkpoint_, std::nullopt), reached);
 }
 
-absl::Status OffsetSync::Commit(const Snapshot& snapshot,
-                                CopiedTopics reached) {
-  if (snapshot.groups.empty() || reached.empty()) return absl::OkStatus();
-  if (!transaction_.has_value()) {
+void OffsetSync::Complete(const Checkpoint& checkpoint,
+                          const CopiedTopics& reached) {
+  const absl::StatusOr<Refusals> refused = Commit(checkpoint, reached);
+  if (!refused.ok()) return link_.host->Warn("group offsets", refused.status());
+  // A group that lacks its offsets delays only the trims of its own topics.
+  std::set<std::string> delayed;
+  for (const auto& [group, why] : *refused)
+    for (const auto& [name, offset] : checkpoint.groups.at(group).offsets)
+      delayed.insert(name.topic);
+  CopiedTopics covered = checkpoint.topics;
+  std::erase_if(covered, [&](const CopiedTopic& topic) {
+    return delayed.contains(topic.name()) || !topics_.contains(topic.id());
+  });
+  const absl::Status trimmed =
+      trimmer_.OnCheckpoint(covered, checkpoint.starts);
+  if (!trimmed.ok()) link_.host->Warn("trims", trimmed);
+  if (!refused->empty())
+    return link_.host->Warn("group offsets",
+                            WithContext(refused->begin()->second,
+                                        "group " + refused->begin()->first));
+  groups_at_ = checkpoint.at;
+  waiting_since_ = absl::InfiniteDuration();
+  if (trimmed.ok() && reached.size() == checkpoint.topics.size())
+    complete_at_ = checkpoint.at;
+}
+
+absl::StatusOr<OffsetSync::Refusals> OffsetSync::Commit(
+    const Checkpoint& checkpoint, CopiedTopics reached) {
+  if (!checkpoint.groups.empty() && !reached.empty() &&
+      !transaction_.has_value()) {
     ASSIGN_OR_RETURN(transaction_, link_.target->TakeTransactionalId());
-    renewal_due_ = snapshot.at;
+    renewal_due_ = checkpoint.at;
   }
-  if (snapshot.at >= renewal_due_) {
+  if (checkpoint.at >= renewal_due_) {
     ForgetCommits();
-    renewal_due_ = snapshot.at + kRenewalInterval;
+    renewal_due_ = checkpoint.at + kRenewalInterval;
   }
   // A promotion closes its topics and then takes the id. So it either fences
   // this commit, or these states show it (M5).
   ASSIGN_OR_RETURN(const v1::DescribedMirror mirror, link_.target->Describe());
+  RETURN_IF_ERROR(CheckNoStopByRestore(mirror));
   const std::set<std::string> open =
       IdsOf(TopicsIn(mirror, v1::MIRROR_STATE_COPYING));
   const std::set<std::string> awaited = IdsOf(reached);
@@ -242,23 +284,23 @@ absl::Status OffsetSync::Commit(const Snapshot& snapshot,
   ASSIGN_OR_RETURN(const Selection selection, Selection::Of(mirror.mirror()));
   GroupOffsets changed;
   for (auto& [group, offsets] :
-       OffsetsWithin(snapshot.groups, reached, snapshot.ends)) {
+       OffsetsWithin(checkpoint.groups, reached, checkpoint.ends)) {
     std::string bytes;
     for (const v1::GroupOffset& offset : offsets) offset.AppendToString(&bytes);
     if (selection.HasGroup(group) &&
         std::exchange(committed_[group], bytes) != bytes)
       changed[group] = std::move(offsets);
   }
-  if (changed.empty()) return absl::OkStatus();
-  const auto refused = link_.target->CommitOffsets(changed, &*transaction_);
+  if (changed.empty()) return Refusals();
+  CHECK(transaction_.has_value())
+      << "M5: the id is taken before the states are read";
+  auto refused = link_.target->CommitOffsets(changed, &*transaction_);
   if (!refused.ok()) {
     transaction_.reset();
     return refused.status();
   }
   for (const auto& [group, why] : *refused) committed_.erase(group);
-  if (refused->empty()) return absl::OkStatus();
-  return WithContext(refused->begin()->second,
-                     "group " + refused->begin()->first);
+  return refused;
 }
 
 v1::MirrorHeartbeatRequest OffsetSync::Progress() const {

@@ -1,5 +1,7 @@
 #include "tools/mirror/promotion.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 #include <map>
 #include <set>
@@ -20,8 +22,10 @@
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "proto/types/units.h"
+#include "tools/mirror/log_overlap.h"
 #include "tools/mirror/offset_sync.h"
 #include "tools/mirror/record_copier.h"
+#include "tools/mirror/restore_check.h"
 #include "tools/mirror/topic_sync.h"
 
 namespace barnabas::mirror {
@@ -179,8 +183,7 @@ class Switchover {
     }));
     RETURN_IF_ERROR(Retry("group offsets", [&] { return CopyOffsets(); }));
     RETURN_IF_ERROR(Retry("records", [&] {
-      const TopicEnds starts =
-          SourceEnds(link_.source, topics_, Bound::kLogStart);
+      const TopicEnds starts = TrustedEnds(link_, topics_, Bound::kLogStart);
       RETURN_IF_ERROR(CompareEnds());
       return TrimTo(starts);
     }));
@@ -268,6 +271,7 @@ class Switchover {
                                   "topic " + topics_[changes.size()].name()));
       changes.push_back(*std::move(change));
     }
+    RETURN_IF_ERROR(CheckSourceTrusted(link_));
     return ChangeAll(link_.target, changes);
   }
 
@@ -408,6 +412,7 @@ class Switchover {
   absl::Status CopyOffsets() {
     ASSIGN_OR_RETURN(const SourceGroups groups,
                      GroupsOf(link_.source, mirror_, topics_, /*stable=*/true));
+    RETURN_IF_ERROR(CheckSourceTrusted(link_));
     RETURN_IF_ERROR(CheckIdle(link_.target, groups));
     ASSIGN_OR_RETURN(v1::TransactionRef transaction,
                      link_.target->TakeTransactionalId());
@@ -458,6 +463,10 @@ class Switchover {
   // tombstones may be missing.
   absl::Status TrimTo(const TopicEnds& starts) {
     RETURN_IF_ERROR(CheckKnown(starts));
+    for (const CopiedTopic& topic : topics_)
+      CHECK(topic.copy().state() == v1::MIRROR_STATE_CLOSING &&
+            !topic.copy().failed_over())
+          << "only a promotion trims, after it has closed its topics";
     return ChangeLogs([&](const std::string& topic, v1::MirrorBatches* entry) {
       const int64_t end = ends_.at(topic)->at(entry->partition());
       entry->set_expected_end(end);
@@ -493,6 +502,8 @@ class Switchover {
   }
 
   absl::Status StoreFinalEnds() {
+    CHECK(!ends_.empty() && CheckKnown(ends_).ok())
+        << "M5: all leaders have reported their final ends";
     auto changes = VersionedChanges(v1::MIRROR_ACTION_PROMOTE);
     for (v1::MirrorTopicChange& change : changes)
       for (const int64_t end : *ends_.at(change.topic()))

@@ -1,5 +1,7 @@
 #include "tools/mirror/record_copier.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 #include <map>
 #include <set>
@@ -12,6 +14,8 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
+#include "tools/mirror/log_overlap.h"
+#include "tools/mirror/restore_check.h"
 
 namespace barnabas::mirror {
 
@@ -21,26 +25,16 @@ CopyTasks TasksOf(const CopiedTopics& topics, const SourceTopics& found) {
     const auto there = found.find(topic.name());
     if (there == found.end() || !IsOriginal(topic, there->second)) continue;
     const std::vector<SourceLeader>& leaders = there->second.leaders;
+    const auto copy = std::make_shared<CopiedTopic>(topic);
+    const auto original = std::make_shared<SourceTopic>(there->second);
     for (int32_t i = 0; i < topic.partitions() && i < std::ssize(leaders);
          ++i) {
       if (leaders[i].broker < 0) continue;
       tasks[leaders[i].broker].push_back(
-          {{{topic.name(), i}, there->second.id, leaders[i]}, topic.id()});
+          {{{topic.name(), i}, there->second.id, leaders[i]}, copy, original});
     }
   }
   return tasks;
-}
-
-absl::Status CheckHistory(CopyPosition copy, EpochEnd found) {
-  if (found.epoch == copy.epoch && found.end >= copy.end)
-    return absl::OkStatus();
-  return MakeError(
-      ErrorCode::kLogTruncated,
-      absl::StrCat("the source was truncated: the copy ends at offset ",
-                   copy.end, " in leader epoch ", copy.epoch,
-                   found.epoch == copy.epoch
-                       ? absl::StrCat(", which now ends at offset ", found.end)
-                       : ", which the source no longer has"));
 }
 
 void RecordCopier::Assign(const std::vector<CopyTask>& tasks) {
@@ -48,9 +42,11 @@ void RecordCopier::Assign(const std::vector<CopyTask>& tasks) {
   for (const CopyTask& task : tasks) {
     const auto old = partitions_.find(task.source.name);
     if (old != partitions_.end() &&
-        old->second.task.topic_id == task.topic_id &&
+        old->second.task.topic->id() == task.topic->id() &&
         old->second.task.source.topic_id == task.source.topic_id &&
         old->second.task.source.leader == task.source.leader) {
+      old->second.task.topic = task.topic;
+      old->second.task.original = task.original;
       next.insert(partitions_.extract(old));
     } else {
       next.emplace(task.source.name, Partition{task});
@@ -72,7 +68,7 @@ std::vector<SourcePosition> RecordCopier::PositionsOf(
 
 v1::MirrorBatches RecordCopier::EntryOf(const Partition& partition) {
   v1::MirrorBatches entry;
-  entry.set_topic_id(partition.task.topic_id);
+  entry.set_topic_id(partition.task.topic->id());
   entry.set_partition(partition.task.source.name.partition);
   return entry;
 }
@@ -101,13 +97,29 @@ void RecordCopier::FindEnds() {
     }
     unknown[i]->copy = {ends[i].end(), ends[i].source_epoch()};
     unknown[i]->log_start = ends[i].log_start();
-    unknown[i]->trim_at = -absl::InfiniteDuration();
     unknown[i]->phase = Phase::kUnchecked;
   }
 }
 
-void RecordCopier::CheckEnds() {
+RecordCopier::Partitions RecordCopier::TrustedUnchecked() {
   const Partitions unchecked = In(Phase::kUnchecked);
+  CopiedTopics topics;
+  SourceTopics found;
+  for (const Partition* partition : unchecked) {
+    const CopyTask& task = partition->task;
+    if (found.try_emplace(task.topic->name(), *task.original).second)
+      topics.push_back(*task.topic);
+  }
+  const auto untrusted = CheckRestores(link_, topics, found);
+  for (Partition* partition : unchecked) {
+    const auto why = untrusted.find(partition->task.topic->name());
+    if (why != untrusted.end()) Retry(partition, why->second);
+  }
+  return In(Phase::kUnchecked);
+}
+
+void RecordCopier::CheckEnds() {
+  const Partitions unchecked = TrustedUnchecked();
   if (unchecked.empty()) return;
   const auto starts =
       link_.source->Bounds(PositionsOf(unchecked), Bound::kLogStart);
@@ -175,7 +187,7 @@ int64_t RecordCopier::CopyOnce(const FetchLimits& limits) {
       // In the second case, the fetch has skipped records that still exist.
       Retry(copying[i], answer.error);
     } else if (!answer.batches.empty() ||
-               answer.log_start > copying[i]->log_start) {
+               answer.log_start > copying[i]->copy.end) {
       changed.push_back(copying[i]);
     }
   }
@@ -202,7 +214,9 @@ void RecordCopier::ConfirmIds(const Partitions& partitions) {
 
 void RecordCopier::Append(const Partitions& partitions,
                           const Fetched& fetched) {
-  const absl::Duration now = link_.host->Now();
+  CHECK(pending_ == nullptr && appending_.empty())
+      << "only one append is in flight";
+  std::vector<v1::MirrorTopicChange> missed;
   std::vector<v1::MirrorBatches> entries;
   int64_t bytes = 0;
   ++rounds_;
@@ -219,30 +233,21 @@ void RecordCopier::Append(const Partitions& partitions,
       continue;
     }
     partition.faults = 0;
-    // An append can fail before its trim, so the old records are removed first.
-    const bool replaced = answer.log_start >= partition.copy.end &&
-                          partition.copy.end > partition.log_start;
-    if (replaced) converted = {"", partition.copy};
-    const bool missed = answer.log_start > partition.copy.end;
-    const int64_t start = std::min(answer.log_start, converted.position.end);
-    const bool trims = start > partition.log_start &&
-                       (missed || replaced || now >= partition.trim_at);
-    if (converted.batches.empty() && !trims) continue;
+    if (converted.batches.empty()) continue;
     // The next round fetches what does not fit into one message.
     bytes += std::ssize(converted.batches) + kBatchEnvelopeBytesMax;
     if (bytes > kBatchBytesMax && !entries.empty()) break;
-    if (missed && replaced)
-      link_.host->Say(absl::StrCat(
-          source.name.ToString(), ": the source deleted the offsets ",
-          partition.copy.end, " to ", answer.log_start - 1,
-          " before they were copied"));
+    const bool empty = partition.log_start == partition.copy.end;
+    if (answer.log_start > partition.copy.end &&
+        (!empty || partition.task.topic->copy().caught_up()))
+      ReportMissed(partition, answer.log_start, &missed);
     v1::MirrorBatches& entry = entries.emplace_back(EntryOf(partition));
     entry.set_expected_end(partition.copy.end);
     entry.set_batches(std::move(converted.batches));
-    if (trims) {
-      entry.set_log_start(start);
-      partition.log_start = start;
-      partition.trim_at = now + kTrimInterval;
+    // An empty copy loses nothing by beginning where its source begins.
+    if (empty && answer.log_start > partition.log_start) {
+      partition.log_start = std::min(answer.log_start, converted.position.end);
+      entry.set_log_start(partition.log_start);
     }
     partition.copy = converted.position;
     partition.served = rounds_;
@@ -251,11 +256,34 @@ void RecordCopier::Append(const Partitions& partitions,
   }
   if (!entries.empty())
     pending_ = link_.target->StartAppend(std::move(entries));
+  const absl::Status stored = ChangeAll(link_.target, missed);
+  if (!stored.ok()) link_.host->Warn("missed offsets", stored);
+}
+
+void RecordCopier::ReportMissed(const Partition& partition, int64_t log_start,
+                                std::vector<v1::MirrorTopicChange>* changes) {
+  const PartitionName& name = partition.task.source.name;
+  link_.host->Say(absl::StrCat(
+      name.ToString(), ": the source deleted the offsets ", partition.copy.end,
+      " to ", log_start - 1, " before they were copied"));
+  const CopiedTopic& topic = *partition.task.topic;
+  // The metadata cannot store the range below level 18.
+  if (!topic.copy().has_accepted_epoch() && !topic.accept_epoch_due()) return;
+  auto change =
+      std::ranges::find(*changes, name.topic, &v1::MirrorTopicChange::topic);
+  if (change == changes->end())
+    change = changes->insert(change,
+                             ChangeOf(topic, v1::MIRROR_ACTION_RECORD_MISSED));
+  v1::MissedOffsets& range = *change->add_missed();
+  range.set_partition(name.partition);
+  range.set_begin(partition.copy.end);
+  range.set_end(log_start);
 }
 
 void RecordCopier::Finish() {
   if (pending_ == nullptr) return;
   const std::vector<v1::MirrorEnd> ends = std::exchange(pending_, nullptr)();
+  CHECK_EQ(ends.size(), appending_.size()) << "each entry has a result";
   for (size_t i = 0; i < appending_.size(); ++i) {
     const absl::Status result = FromProto(ends[i].error());
     // Another copier was faster, or an operator has changed the state.
@@ -292,10 +320,8 @@ void RecordCopier::Stop(Partition* partition, const absl::Status& cause) {
   ConfirmIds({partition});
   if (partition->phase == Phase::kUnknown) return;
   const PartitionName& name = partition->task.source.name;
-  v1::MirrorTopicChange change;
-  change.set_topic(name.topic);
-  change.set_topic_id(partition->task.topic_id);
-  change.set_action(v1::MIRROR_ACTION_STOP);
+  v1::MirrorTopicChange change =
+      ChangeOf(*partition->task.topic, v1::MIRROR_ACTION_STOP);
   change.set_cause(
       absl::StrCat("partition ", name.partition, ": ", cause.message()));
   Retry(partition, ChangeAll(link_.target, {change}));

@@ -6,16 +6,20 @@
 //
 //   phase       event                                       next phase
 //   kUnknown    the target reports the end of the copy      kUnchecked
-//   kUnchecked  the source's log continues that end         kCopying
+//   kUnchecked  a trusted source continues that end         kCopying
 //   any         an error, or another leader of the source   kUnknown
 //
 // It stops a topic whose source does not continue the copy, or has sent a
 // damaged batch three times in a row. It retries after all other errors.
+//
+// It deletes no records. If the source has deleted offsets before they were
+// copied, it fills the gap and reports the range.
 #ifndef BARNABAS_TOOLS_MIRROR_RECORD_COPIER_H_
 #define BARNABAS_TOOLS_MIRROR_RECORD_COPIER_H_
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -28,8 +32,9 @@ namespace barnabas::mirror {
 
 struct CopyTask {
   SourcePosition source;
-  // In the target.
-  std::string topic_id;
+  // The topic in both clusters, when the task was made.
+  std::shared_ptr<const CopiedTopic> topic;
+  std::shared_ptr<const SourceTopic> original;
 };
 // By the leader at the source.
 using CopyTasks = std::map<int32_t, std::vector<CopyTask>>;
@@ -37,14 +42,8 @@ using CopyTasks = std::map<int32_t, std::vector<CopyTask>>;
 // Leaves out the partitions that have no leader or no original.
 CopyTasks TasksOf(const CopiedTopics& topics, const SourceTopics& found);
 
-// `found` is the source's answer for the epoch of `copy`. Error: LOG_TRUNCATED.
-absl::Status CheckHistory(CopyPosition copy, EpochEnd found);
-
 class RecordCopier {
  public:
-  // Each trim is a change of the metadata.
-  static constexpr absl::Duration kTrimInterval = absl::Minutes(1);
-
   explicit RecordCopier(const Link& link) : link_(link) {}
 
   // Replaces the tasks. Unchanged ones keep their positions.
@@ -64,7 +63,6 @@ class RecordCopier {
     CopyPosition copy = {};
     int64_t log_start = 0;
     absl::Duration retry_at = -absl::InfiniteDuration();
-    absl::Duration trim_at = -absl::InfiniteDuration();
     int failures = 0;
     int faults = 0;
     // The partitions that have waited longest for records are fetched first.
@@ -76,10 +74,17 @@ class RecordCopier {
   static v1::MirrorBatches EntryOf(const Partition& partition);
   Partitions In(Phase phase);
   void FindEnds();
+  // Returns the unchecked partitions whose source is trusted, and retries the
+  // others.
+  Partitions TrustedUnchecked();
   void CheckEnds();
   // Retries those whose topic the leader knows under another id.
   void ConfirmIds(const Partitions& partitions);
   void Append(const Partitions& partitions, const Fetched& fetched);
+  // Reports that the source has deleted the offsets from the end of the copy up
+  // to `log_start`, and adds them to `changes`.
+  void ReportMissed(const Partition& partition, int64_t log_start,
+                    std::vector<v1::MirrorTopicChange>* changes);
   void OnOutOfRange(const Partitions& partitions);
   void Stop(Partition* partition, const absl::Status& cause);
   void Retry(Partition* partition, const absl::Status& why);

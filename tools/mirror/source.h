@@ -123,6 +123,12 @@ using SourceGroups = std::map<std::string, SourceGroup>;
 
 using Settings = std::map<std::string, std::string>;
 
+struct SourceSettings {
+  Settings effective;
+  // The settings that the topic does not inherit from a broker or a default.
+  Settings own = {};
+};
+
 class Source {
  public:
   virtual ~Source() = default;
@@ -132,8 +138,8 @@ class Source {
   // It never creates a topic.
   virtual absl::StatusOr<SourceTopics> Topics(
       const std::vector<std::string>& names, int32_t broker) = 0;
-  // Returns the effective settings of each topic, in order.
-  virtual std::vector<absl::StatusOr<Settings>> TopicSettings(
+  // Returns the settings of each topic, in order.
+  virtual std::vector<absl::StatusOr<SourceSettings>> TopicSettings(
       const std::vector<std::string>& names) = 0;
 
   // These two return one result for each position, in order. The positions may

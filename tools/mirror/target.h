@@ -5,6 +5,7 @@
 #ifndef BARNABAS_TOOLS_MIRROR_TARGET_H_
 #define BARNABAS_TOOLS_MIRROR_TARGET_H_
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <set>
@@ -35,6 +36,10 @@ class Target {
       v1::AlterMirrorRequest request) = 0;
   // Sends each entry to the leader of its partition, once.
   virtual PendingAppend StartAppend(std::vector<v1::MirrorBatches> entries) = 0;
+  // Returns the first offset of each partition that the retention of the topic
+  // would keep. Brokers apply no retention to a copy.
+  virtual absl::StatusOr<std::vector<int64_t>> RetainedStarts(
+      const v1::DescribedMirrorTopic& topic) = 0;
 
   // Takes the transactional id of the mirror. Its earlier owners commit nothing
   // from now on.

@@ -12,18 +12,19 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "tools/mirror/restore_check.h"
 #include "tools/mirror/topic_settings.h"
 
 namespace barnabas::mirror {
 namespace {
 
 absl::StatusOr<v1::MirrorTopicChange> ConfigurationOf(
-    const CopiedTopic& topic, const absl::StatusOr<Settings>& settings,
+    const CopiedTopic& topic, const absl::StatusOr<SourceSettings>& settings,
     const absl::StatusOr<SourceTopics>& found) {
   RETURN_IF_ERROR(
       CheckOriginal(topic.name(), topic.copy().source_topic_id(), found));
   RETURN_IF_ERROR(settings.status());
-  CopiedSettings copied = CopiedSettingsOf(*settings);
+  CopiedSettings copied = CopiedSettingsOf(settings->effective);
   for (const char* key :
        {"cleanup.policy", "retention.ms", "retention.bytes"}) {
     if (copied.values.contains(key)) continue;
@@ -40,6 +41,9 @@ absl::StatusOr<v1::MirrorTopicChange> ConfigurationOf(
   change.set_source_topic_id(there.id);
   change.set_partitions(static_cast<int32_t>(there.leaders.size()));
   change.mutable_settings()->insert(copied.values.begin(), copied.values.end());
+  for (const auto& [key, value] : CopiedSettingsOf(settings->own).values)
+    change.add_own_settings(key);
+  change.set_source_epoch(HighestEpochOf(there));
   return change;
 }
 
@@ -112,6 +116,13 @@ void TopicSync::Configure(const CopiedTopics& topics) {
       changes.push_back(*std::move(wanted[i]));
     } else {
       fail(topics[i].name(), wanted[i].status());
+    }
+  }
+  if (!changes.empty() && changes[0].action() == v1::MIRROR_ACTION_CONFIGURE) {
+    // A restored source has outdated settings. New partitions delete nothing.
+    if (const absl::Status trusted = CheckSourceTrusted(link_); !trusted.ok()) {
+      fail(changes[0].topic(), WithContext(trusted, "settings are not copied"));
+      for (v1::MirrorTopicChange& change : changes) change.clear_settings();
     }
   }
   const std::vector<absl::Status> results = ChangeEach(link_.target, changes);

@@ -65,5 +65,40 @@ TEST_F(OffsetSyncTest, DoesNotAwaitAStoppedTopic) {
   EXPECT_EQ(Copy().group_offsets["g"], 2);
 }
 
+TEST_F(OffsetSyncTest, TrimsTheInputAfterTheOutputHasArrived) {
+  log_.Trim(2);
+  CopyWithNewCopier();
+  sync_.Step(Described());
+  EXPECT_EQ(Copy().start, 0);
+  CopyWithNewCopier(1);
+  sync_.Step(Described());
+  EXPECT_EQ(Copy().start, 2);
+}
+
+TEST_F(OffsetSyncTest, TrimsNothingBeforeTheOffsetsAreCommitted) {
+  CopyWithNewCopier(1);
+  sync_.Step(Described());
+  source_.CommitOffset("h", {"t", 0}, 2);
+  log_.Trim(2);
+  ASSERT_OK(target_.TakeTransactionalId());
+  sync_.Step(Described());
+  EXPECT_EQ(Copy().start, 0);
+  sync_.Step(Described());
+  EXPECT_EQ(Copy().start, 2);
+}
+
+TEST_F(OffsetSyncTest, AStalledCheckpointIsReportedAndTrimsOnlyExpiredRecords) {
+  log_.Trim(1);
+  sync_.Step(Described());
+  Wait(OffsetSync::kStallTimeout);
+  sync_.Step(Described());
+  EXPECT_THAT(messages_, testing::HasSubstr("trims have waited for"));
+  EXPECT_EQ(Copy().start, 0);
+  target_.set_retention(absl::Seconds(1));
+  Wait(CopyTrimmer::kRetentionInterval);
+  sync_.Step(Described());
+  EXPECT_EQ(Copy().start, 1);
+}
+
 }  // namespace
 }  // namespace barnabas::mirror

@@ -109,26 +109,17 @@ TEST_F(RecordCopierTest, CountsOnlyDamagedAnswersInARow) {
   EXPECT_EQ(State(), v1::MIRROR_STATE_COPYING);
 }
 
-TEST_F(RecordCopierTest, RemovesOldRecordsBeforeItSkipsDeletedOffsets) {
+TEST_F(RecordCopierTest, KeepsOldRecordsAndStoresTheMissedOffsets) {
+  target_.Upgrade();
+  Assign(&copier_);
   log_.Produce(3);
   log_.Produce(3);
   log_.Trim(9);
   Round(&copier_);
-  EXPECT_EQ(std::pair(Copy().start, Copy().end), std::pair(5L, 5L));
-  Round(&copier_);
-  EXPECT_EQ(std::pair(Copy().start, Copy().end), std::pair(9L, 11L));
+  EXPECT_EQ(std::pair(Copy().start, Copy().end), std::pair(0L, 11L));
   EXPECT_THAT(messages_, HasSubstr("deleted the offsets 5 to 8"));
-}
-
-TEST_F(RecordCopierTest, TrimsAnIdlePartitionOnceInAnInterval) {
-  log_.Trim(1);
-  Round(&copier_);
-  log_.Trim(3);
-  Round(&copier_);
-  EXPECT_EQ(Copy().start, 1);
-  Wait(RecordCopier::kTrimInterval);
-  Round(&copier_);
-  EXPECT_EQ(Copy().start, 3);
+  ASSERT_EQ(Topic().copy().missed_size(), 1);
+  EXPECT_EQ(Topic().copy().missed(0).ShortDebugString(), "begin: 5 end: 9");
 }
 
 }  // namespace

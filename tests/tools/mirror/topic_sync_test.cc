@@ -30,5 +30,21 @@ TEST_F(TopicSyncTest, DoesNotCountTheDelayOfAnAnswerAsAbsence) {
   EXPECT_EQ(State(), v1::MIRROR_STATE_COPYING);
 }
 
+TEST_F(TopicSyncTest, StoresAnOwnSettingThatEqualsTheDefault) {
+  source_.Create("u", false);
+  for (sim::MirrorSource::Topic& topic : source_.topics())
+    topic.own_settings["retention.bytes"] = "-1";
+  SyncTopics();
+  for (const int index : {0, 1}) {
+    const auto& stored =
+        target_.image().Settings(image::ConfigScope::kTopic, Topic(index).id());
+    EXPECT_TRUE(stored.contains("retention.bytes"));
+    EXPECT_FALSE(stored.contains("cleanup.policy"));
+  }
+  const auto version = target_.image().version();
+  SyncTopics();
+  EXPECT_EQ(target_.image().version(), version);
+}
+
 }  // namespace
 }  // namespace barnabas::mirror

@@ -11,6 +11,7 @@
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/mirror/promotion.h"
+#include "tools/mirror/restore_check.h"
 
 namespace barnabas::cli {
 namespace {
@@ -171,6 +172,8 @@ absl::Status SyncAccess(Session& session, const OpenMirror& open) {
   ASSIGN_OR_RETURN(const auto admin,
                    SecurityAdmin::Create(open.target->options()));
   ASSIGN_OR_RETURN(const AccessPlan plan, ReadAccessPlan(*admin, open));
+  // A restored source has outdated rules.
+  RETURN_IF_ERROR(mirror::CheckSourceTrusted(open.link()));
   for (const auto* lines :
        {&plan.refused_acls, &plan.refused_quotas, &plan.withheld}) {
     for (const std::string& line : *lines) session.WarnOnce(line);

@@ -230,7 +230,8 @@ absl::Status AddBackSettings(mirror::Source& source, BackPlan* plan) {
     RETURN_IF_ERROR(settings[i].status());
     const std::string& topic = plan->topics[i].name();
     int64_t bytes_max = 0;
-    if (!absl::SimpleAtoi((*settings[i])["max.message.bytes"], &bytes_max))
+    if (!absl::SimpleAtoi(settings[i]->effective["max.message.bytes"],
+                          &bytes_max))
       bytes_max = kMiB;
     int64_t deleted = 0;
     bool writes = false;
@@ -238,7 +239,7 @@ absl::Status AddBackSettings(mirror::Source& source, BackPlan* plan) {
          at != plan->partitions.end() && at->first.topic == topic; ++at) {
       BackPartition& partition = at->second;
       partition.batch_bytes_max = bytes_max;
-      SetBackAgeLimit(*settings[i], &partition);
+      SetBackAgeLimit(settings[i]->effective, &partition);
       deleted += partition.unwritten().begin - partition.position.before.here;
       writes = writes || !partition.unwritten().empty();
     }
@@ -251,7 +252,8 @@ absl::Status AddBackSettings(mirror::Source& source, BackPlan* plan) {
           topic +
           ": the source may keep keys that were deleted here more "
           "than delete.retention.ms ago");
-    if (writes && (*settings[i])["message.timestamp.type"] == "LogAppendTime")
+    if (writes &&
+        settings[i]->effective["message.timestamp.type"] == "LogAppendTime")
       plan->warnings.push_back(topic +
                                ": the source replaces the timestamps, because "
                                "the topic has LogAppendTime");

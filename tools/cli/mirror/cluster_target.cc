@@ -1,5 +1,6 @@
 #include "tools/cli/mirror/cluster_target.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -8,10 +9,14 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "client/admin/admin.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
+#include "tools/mirror/copy_trimmer.h"
 #include "tools/mirror/link.h"
 
 namespace barnabas::cli {
@@ -37,6 +42,56 @@ absl::StatusOr<v1::AlterMirrorResponse> ClusterTarget::Alter(
 mirror::Target::PendingAppend ClusterTarget::StartAppend(
     std::vector<v1::MirrorBatches> entries) {
   return admin_.StartAppend(std::move(entries));
+}
+
+absl::StatusOr<std::vector<int64_t>> ClusterTarget::RetainedStarts(
+    const v1::DescribedMirrorTopic& topic) {
+  ASSIGN_OR_RETURN(const auto admin, client::Admin::Create(options_));
+  v1::DescribeConfigRequest describe;
+  describe.mutable_scope()->set_kind(v1::SCOPE_KIND_TOPIC);
+  describe.mutable_scope()->set_name(topic.name());
+  ASSIGN_OR_RETURN(const auto described, admin->DescribeConfig(describe));
+  mirror::Settings settings;
+  for (const v1::DescribedSetting& setting : described.settings())
+    settings[setting.key()] = setting.value();
+  const auto limit = [&](const char* key) {
+    int64_t value = 0;
+    return absl::SimpleAtoi(settings[key], &value) ? value : -1;
+  };
+  std::vector<int64_t> starts(topic.partitions());
+  if (!absl::StrContains(settings["cleanup.policy"], "delete")) return starts;
+
+  // The ends are read first, so that newer records do not count as expired.
+  v1::ListOffsetsRequest list;
+  list.mutable_topic()->set_name(topic.name());
+  ASSIGN_OR_RETURN(const auto logs, admin->leaders().ListOffsets(list));
+  std::map<int32_t, int64_t> first_recent;
+  if (const int64_t age_ms = limit("retention.ms");
+      age_ms >= 0 && age_ms < clock_->WallMs()) {
+    v1::OffsetsForTimesRequest search;
+    *search.mutable_topic() = list.topic();
+    search.set_timestamp_ms(clock_->WallMs() - age_ms);
+    ASSIGN_OR_RETURN(const auto found,
+                     admin->leaders().OffsetsForTimes(search));
+    for (const v1::PartitionTimeOffset& each : found.partitions()) {
+      RETURN_IF_ERROR(FromProto(each.error()));
+      first_recent[each.partition()] =
+          each.has_offset() ? each.offset() : INT64_MAX;
+    }
+  }
+  const mirror::SizeRetention retention{limit("retention.bytes"),
+                                        limit("segment.bytes")};
+  for (const v1::PartitionOffsets& each : logs.partitions()) {
+    RETURN_IF_ERROR(FromProto(each.error()));
+    if (each.partition() < 0 || each.partition() >= topic.partitions())
+      continue;
+    starts[each.partition()] = std::max(
+        std::min(first_recent[each.partition()], each.high_watermark()),
+        retention.StartBySize(
+            each.log_start(), each.high_watermark(),
+            std::max(each.size_bytes(), each.remote_bytes())));
+  }
+  return starts;
 }
 
 absl::StatusOr<v1::TransactionRef> ClusterTarget::TakeTransactionalId() {

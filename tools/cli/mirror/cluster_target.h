@@ -14,6 +14,7 @@
 #include "client/admin/mirror_admin.h"
 #include "client/admin/transaction_admin.h"
 #include "client/client_options.h"
+#include "storage/env/clock.h"
 #include "tools/mirror/target.h"
 
 namespace barnabas::cli {
@@ -21,8 +22,9 @@ namespace barnabas::cli {
 class ClusterTarget final : public mirror::Target {
  public:
   // Makes no connection yet.
-  ClusterTarget(const client::ClientOptions& options, std::string name)
-      : options_(options), name_(std::move(name)) {}
+  ClusterTarget(const client::ClientOptions& options, std::string name,
+                const env::Clock* clock)
+      : options_(options), name_(std::move(name)), clock_(clock) {}
 
   const client::ClientOptions& options() const { return options_; }
   client::MirrorAdmin& admin() { return admin_; }
@@ -31,6 +33,8 @@ class ClusterTarget final : public mirror::Target {
   absl::StatusOr<v1::AlterMirrorResponse> Alter(
       v1::AlterMirrorRequest request) override;
   PendingAppend StartAppend(std::vector<v1::MirrorBatches> entries) override;
+  absl::StatusOr<std::vector<int64_t>> RetainedStarts(
+      const v1::DescribedMirrorTopic& topic) override;
   absl::StatusOr<v1::TransactionRef> TakeTransactionalId() override;
   absl::StatusOr<std::map<std::string, absl::Status>> CommitOffsets(
       const mirror::GroupOffsets& offsets,
@@ -40,6 +44,7 @@ class ClusterTarget final : public mirror::Target {
  private:
   const client::ClientOptions options_;
   const std::string name_;
+  const env::Clock* const clock_;
 
   client::MirrorAdmin admin_{options_};
   client::TransactionAdmin transactions_{options_};

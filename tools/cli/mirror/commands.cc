@@ -60,6 +60,13 @@ std::string NoteAbout(const v1::DescribedMirrorTopic& topic) {
     notes.emplace_back("the first copy is unfinished");
   if (copy.unverified() && copy.state() != v1::MIRROR_STATE_PROMOTED)
     notes.emplace_back("may lack tombstones");
+  if (!copy.missed().empty()) {
+    const v1::MissedOffsets& last = *copy.missed().rbegin();
+    notes.push_back(absl::StrCat("missed the offsets ", last.begin(), " to ",
+                                 last.end() - 1, " of partition ",
+                                 last.partition(),
+                                 copy.missed_size() > 1 ? ", and others" : ""));
+  }
   if (copy.fence().denies_write())
     notes.emplace_back(copy.fence().allows_all()
                            ? "ALLOW ALL and DENY WRITE at the source"

@@ -244,7 +244,8 @@ absl::StatusOr<OpenMirror> OpenTarget(Session& session,
   ASSIGN_OR_RETURN(const client::ClientOptions options,
                    OptionsWithAllBrokers(session));
   OpenMirror open;
-  open.target = std::make_unique<ClusterTarget>(options, name);
+  open.target =
+      std::make_unique<ClusterTarget>(options, name, &session.clock());
   open.host = std::make_unique<TerminalHost>(&session);
   ASSIGN_OR_RETURN(open.described, open.target->Describe());
   return open;

@@ -28,6 +28,7 @@
 #include "tools/cli/output/units.h"
 #include "tools/mirror/offset_sync.h"
 #include "tools/mirror/record_copier.h"
+#include "tools/mirror/restore_check.h"
 #include "tools/mirror/topic_sync.h"
 
 namespace barnabas::cli {
@@ -124,6 +125,9 @@ class MirrorRunner {
         if (stopped_.emplace(topic.id(), topic.copy().state_version()).second)
           host_.Say("warning: " + ProblemText(mirror::StoppedError(topic)));
       if (flags_.ends && complete) return Conclude(described);
+      // No checkpoint completes until the operator decides.
+      if (flags_.ends && caught_up_)
+        RETURN_IF_ERROR(mirror::CheckNoStopByRestore(described));
       if (flags_.ends &&
           (caught_up_ ||
            begun - absl::Nanoseconds(copied_at_ns_.load()) > kLasting)) {
@@ -139,7 +143,7 @@ class MirrorRunner {
   }
 
   // If the ends were equal from the start, no copier may have checked the
-  // histories and copied the log starts yet.
+  // histories yet.
   void VisitAllPartitions() {
     const std::shared_ptr<const View> now = view();
     for (const auto& [broker, tasks] : mirror::TasksOf(
@@ -229,7 +233,8 @@ class MirrorRunner {
   void Coordinate() {
     mirror::TopicSync topics(open_.link());
     mirror::OffsetSync offsets(open_.link(),
-                               absl::Seconds(flags_.ends ? 0.5 : 5));
+                               absl::Seconds(flags_.ends ? 0.5 : 5),
+                               absl::Minutes(flags_.ends ? 0 : 1));
     std::shared_ptr<const View> last;
     absl::Duration access_due = -absl::InfiniteDuration();
     std::vector<std::string> protected_topics;

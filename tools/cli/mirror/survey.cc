@@ -238,8 +238,13 @@ absl::StatusOr<SurveyedSource> SurveySource(Session& session,
   names.reserve(found.topics.size());
   for (const auto& [name, topic] : found.topics) names.push_back(name);
   auto settings = source.TopicSettings(names);
-  for (size_t i = 0; i < names.size(); ++i)
-    found.settings[names[i]] = std::move(settings[i]);
+  for (size_t i = 0; i < names.size(); ++i) {
+    if (settings[i].ok()) {
+      found.settings[names[i]] = std::move(settings[i]->effective);
+    } else {
+      found.settings[names[i]] = settings[i].status();
+    }
+  }
   // A coordinator may still be loading. `groups` keeps a lasting error.
   RepeatRead(host, "reading the groups", [&] {
     found.groups = source.Groups(

@@ -17,10 +17,13 @@
 #include "tools/cli/frame/values.h"
 #include "tools/cli/mirror/access_sync.h"
 #include "tools/cli/mirror/commands.h"
+#include "tools/cli/mirror/compared_logs.h"
 #include "tools/cli/mirror/connection.h"
 #include "tools/cli/mirror/verify.h"
 #include "tools/cli/output/units.h"
+#include "tools/mirror/log_overlap.h"
 #include "tools/mirror/promotion.h"
+#include "tools/mirror/restore_check.h"
 #include "tools/mirror/topic_sync.h"
 
 namespace barnabas::cli {
@@ -32,6 +35,7 @@ struct SwitchFlags {
   mirror::PromotionOptions options;
   std::string everyone_allowed;
   bool cancel = false;
+  bool allow_record_loss = false;
   int64_t skip = 0;
 };
 
@@ -223,7 +227,9 @@ absl::Status FailOverTopics(Session& session, const SwitchFlags& flags) {
 
 absl::Status ResumeTopics(Session& session, const SwitchFlags& flags) {
   ASSIGN_OR_RETURN(const OpenMirror open,
-                   OpenTarget(session, flags.source.name));
+                   flags.allow_record_loss
+                       ? OpenBoth(session, flags.source)
+                       : OpenTarget(session, flags.source.name));
   ASSIGN_OR_RETURN(mirror::CopiedTopics topics, open.Topics(flags.topics));
   std::erase_if(topics, [](const auto& topic) {
     return topic.copy().state() != v1::MIRROR_STATE_STOPPED;
@@ -232,11 +238,62 @@ absl::Status ResumeTopics(Session& session, const SwitchFlags& flags) {
     return MakeError(ErrorCode::kNothingToChange,
                      "none of the topics has stopped",
                      "barnabas mirror describe " + flags.source.name);
-  if (!session.dry_run())
+  if (flags.allow_record_loss) {
+    RETURN_IF_ERROR(
+        mirror::AcceptRecordLoss(open.link(), topics, session.dry_run()));
+  } else if (!session.dry_run()) {
     RETURN_IF_ERROR(
         mirror::ChangeAll(open.target.get(),
                           mirror::ChangesOf(topics, v1::MIRROR_ACTION_RESUME)));
+  }
   session.PrintDone("Resumed " + SwitchedText(topics));
+  return absl::OkStatus();
+}
+
+void WarnAboutLastCopies(Session& session, const OpenMirror& open,
+                         const mirror::CopiedTopics& topics,
+                         const mirror::SourceTopics& found) {
+  for (const auto& [name, partitions] :
+       mirror::ReadOverlaps(open.link(), topics, found)) {
+    if (const std::string lost = mirror::UnsharedOffsetsText(partitions);
+        !lost.empty())
+      session.WarnDespiteQuiet(
+          absl::StrCat("only the copy of topic ", name, " has ", lost));
+    // An unreadable copy is a reason to copy it again.
+    if (const absl::Status compared = mirror::CheckCompared(partitions);
+        !compared.ok())
+      session.WarnDespiteQuiet(absl::StrCat(
+          "the copy of topic ", name,
+          " may have records that the source lacks: ", compared.message()));
+  }
+}
+
+// The source must still serve the topics that the operator has seen in `shown`.
+absl::Status CheckRecopyPossible(const OpenMirror& open,
+                                 mirror::CopiedTopics topics,
+                                 const mirror::SourceTopics& shown) {
+  for (mirror::CopiedTopic& topic : topics) {
+    topic.mutable_copy()->set_source_topic_id(shown.at(topic.name()).id);
+    topic.clear_partitions();
+  }
+  absl::StatusOr<mirror::SourceTopics> found;
+  RETURN_IF_ERROR(
+      RepeatRead(*open.host, "reading the source", [&]() -> absl::Status {
+        found = open.source->Topics(mirror::NamesOf(topics), -1);
+        for (const auto& [name, ends] :
+             mirror::EndsAtLeaders(open.source.get(), topics, found,
+                                   mirror::Bound::kHighWatermark))
+          RETURN_IF_ERROR(WithContext(
+              ends.status(), "topic " + name + " cannot be copied again"));
+        return found.status();
+      }));
+  for (const auto& [name, topic] : shown) {
+    if (mirror::IsRestoreBetween(mirror::HighestEpochOf(topic),
+                                 mirror::HighestEpochOf(found->at(name))))
+      return MakeError(ErrorCode::kWrongMirrorState,
+                       "the source was restored during the command",
+                       "repeat the command to see what only the copy has");
+  }
   return absl::OkStatus();
 }
 
@@ -271,11 +328,13 @@ absl::Status RecopyTopics(Session& session, const SwitchFlags& flags) {
     // The topic may be promoted while the operator reads the question.
     item.set_expected_version(topic.version());
   }
+  WarnAboutLastCopies(session, open, topics, *found);
   RETURN_IF_ERROR(
       ConfirmSwitch(session, topics,
                     "Delete the copy of " + SwitchedText(topics) +
                         ", with the records that the source has lost?"));
   ASSIGN_OR_RETURN(const auto admin, Connect(session));
+  RETURN_IF_ERROR(CheckRecopyPossible(open, topics, *found));
   ASSIGN_OR_RETURN(const auto response, admin->DeleteTopics(request));
   for (const v1::TopicResult& result : response.results())
     RETURN_IF_ERROR(FromProto(result.error()));
@@ -360,11 +419,18 @@ Command MirrorFailoverCommand() {
 }
 
 Command MirrorResumeCommand() {
+  const auto flags = std::make_shared<SwitchFlags>();
   Command resume = SwitchCommand("resume", "Try to copy stopped topics again",
-                                 std::make_shared<SwitchFlags>(), ResumeTopics);
+                                 flags, ResumeTopics);
   resume.details =
       "A topic stops again if its cause remains.\nExample: barnabas mirror "
       "resume old";
+  resume.flags = FlagsOfSource(&flags->source);
+  resume.flags.push_back(
+      {.names = "--allow-record-loss",
+       .help = "Let runners delete the records that a restored source lacks. "
+               "Only this flag needs the source.",
+       .set = SetSwitch(&flags->allow_record_loss)});
   resume.writes->columns.clear();
   return resume;
 }

@@ -21,6 +21,7 @@
 #include "tools/cli/mirror/topic_comparison.h"
 #include "tools/cli/output/units.h"
 #include "tools/mirror/offset_sync.h"
+#include "tools/mirror/restore_check.h"
 #include "tools/mirror/topic_settings.h"
 
 namespace barnabas::cli {
@@ -118,7 +119,8 @@ class MirrorVerifier {
       copy_differs_ |= !promoted && CodeOf(error) == ErrorCode::kCorruptRecord;
     }
     if (topic.copy().state() == v1::MIRROR_STATE_STOPPED)
-      Add("topic", name, "NOTE", "it has stopped: " + topic.copy().cause());
+      Add("topic", name, mirror::IsStoppedByRestore(topic) ? "DIFFERS" : "NOTE",
+          "it has stopped: " + topic.copy().cause());
     if (IsReturning(topic)) Add("topic", name, "DIFFERS", topic.copy().cause());
     if (!found.errors.empty()) return;
     if (found.source_partitions == 0)
@@ -168,7 +170,7 @@ class MirrorVerifier {
                            return open_.source->TopicSettings({names[i]})[0];
                          }));
       }
-      const auto wanted = mirror::CopiedSettingsOf(*originals[i]);
+      const auto wanted = mirror::CopiedSettingsOf(originals[i]->effective);
       v1::DescribeConfigRequest request;
       request.mutable_scope()->set_kind(v1::SCOPE_KIND_TOPIC);
       request.mutable_scope()->set_name(names[i]);
@@ -396,6 +398,9 @@ class MirrorVerifier {
 
   std::string Remedy() const {
     const std::string& name = described_.mirror().name();
+    if (const absl::Status stop = mirror::CheckNoStopByRestore(described_);
+        !stop.ok())
+      return std::string(HintOf(stop));
     if (copy_differs_)
       return "if the source is right: barnabas mirror recopy " + name +
              " TOPIC";

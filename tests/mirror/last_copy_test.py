@@ -1,0 +1,68 @@
+"""A mirror deletes no record that may be the last copy."""
+
+import time
+import unittest
+
+import sources
+from harness import dev_cluster
+from harness.commands import PATIENCE_S, wait_for
+from mirrors import Mirror
+from sides import Side, numbered, send
+
+
+class LastCopyTest(unittest.TestCase):
+
+    @classmethod
+    def setUpClass(cls):
+        cls.old = cls.enterClassContext(sources.start(sources.BARNABAS))
+        cls.new = cls.enterClassContext(sources.start(sources.BARNABAS))
+
+    def setUp(self):
+        self.source = Side(self.old)
+
+    def copy(self, name):
+        """Returns a mirror that has caught up."""
+        mirror = self.enterContext(Mirror(name, self.old, self.new))
+        mirror.create(f"--topics '{name}.*'")
+        mirror.call('run', '-e')
+        return mirror
+
+    def test_an_own_setting_outlasts_a_change_of_the_default(self):
+        self.source.create_topic('own', retention_bytes=-1)
+        self.copy('own')
+        self.new.barnabas('config set cluster retention.bytes=1GiB --yes')
+        self.assertEqual(
+            '-1', Side(self.new).settings_of('own')['retention.bytes'])
+
+    def test_recopy_names_what_only_the_copy_has(self):
+        self.source.create_topic('again')
+        self.source.send('again', numbered(10))
+        mirror = self.copy('again')
+        self.source.trim('again', 4)
+        self.assertIn('the offsets 0 to 3 of partition 0',
+                      mirror.call('recopy', 'again --yes'))
+
+    def test_only_expired_input_is_trimmed_before_its_output_is_copied(self):
+        self.source.create_topic('job-in', retention_ms=-1)
+        self.source.create_topic('job-out')
+        yesterday_ms = int(time.time() - 86400) * 1000
+        self.source.send('job-in', [{'value': 'a', 'timestamp': yesterday_ms}])
+        self.source.send('job-in', numbered(10))
+        mirror = self.copy('job')
+        producer = self.source.producer(transactional_id='job',
+                                        transaction_timeout_ms=600000)
+        producer.begin_transaction()
+        send(producer, 'job-out', numbered(1))
+        self.source.trim('job-in', 8)
+        self.source.configure('job-in', 'retention.ms', '3600000')
+        runner = mirror.start()
+        wait_for('a trim', lambda: len(self.new.records('job-in')) < 11)
+        runner.stop()
+        self.assertEqual(10, len(self.new.records('job-in')))
+        producer.commit_transaction(PATIENCE_S)
+        mirror.call('run', '-e')
+        self.assertEqual(3, len(self.new.records('job-in')))
+
+
+if __name__ == '__main__':
+    dev_cluster.main()
