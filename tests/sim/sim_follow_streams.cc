@@ -70,6 +70,9 @@ void SimFollowStreams::Connection::ArmTick() {
   server->process.loop->After(
       LeaderFeed::kHeartbeat, [self = shared_from_this()] {
         if (self->feed == nullptr) return;
+        if (self->to_server->IsTransferring()) self->feed->OnProgress();
+        if (self->to_client->IsTransferring() && self->events != nullptr)
+          self->tap->OnProgress();
         const absl::Status status = self->feed->OnTick();
         if (!status.ok()) return self->EndServer(status);
         self->ArmTick();
@@ -131,17 +134,17 @@ void SimFollowStreams::Connection::Deliver() {
   grpc::ByteBuffer message;
   while (feed != nullptr && feed->NextMessage(&message)) {
     if (!outdated.empty()) CheckRefused(message);
-    to_client->Send(client_loop.get(),
-                    [self = shared_from_this(), message]() mutable {
-                      if (self->events == nullptr || self->client_closed)
-                        return;
-                      if (self->tap->Take(&message)) return;
-                      self->client_loop->PostAlways([self, message] {
-                        if (self->events == nullptr || self->client_closed)
-                          return;
-                        self->events->OnMessage(message);
-                      });
-                    });
+    to_client->Send(
+        client_loop.get(),
+        [self = shared_from_this(), message]() mutable {
+          if (self->events == nullptr || self->client_closed) return;
+          if (self->tap->Take(&message)) return;
+          self->client_loop->PostAlways([self, message] {
+            if (self->events == nullptr || self->client_closed) return;
+            self->events->OnMessage(message);
+          });
+        },
+        message.Length());
     message.Clear();
   }
 }
@@ -188,7 +191,8 @@ class SimFollowStreams::Client final : public rpc::ByteStream {
     if (connection_->server == nullptr) return;
     connection_->to_server->Send(
         connection_->server->process.loop.get(),
-        [self = connection_, message] { self->OnServer(message); });
+        [self = connection_, message] { self->OnServer(message); },
+        message.Length());
   }
   void CloseWrites() override { Cancel(); }
   void Cancel() override {
