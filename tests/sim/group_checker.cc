@@ -375,6 +375,7 @@ void GroupChecker::OnSharedPartition(const std::string& name,
 bool GroupChecker::CheckTables(BrokerNode& broker) {
   bool complete = true;
   for (int32_t i = 0; i < kSimOffsetsPartitions; ++i) {
+    if (broker.Find({topic_, PartitionIndex(i)}) == nullptr) continue;
     complete &= CheckTable(broker, PartitionIndex(i));
   }
   return complete;

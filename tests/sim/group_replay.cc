@@ -79,6 +79,7 @@ absl::Status GroupReplay::Replay(PartitionIndex index,
                                  const record::BatchView& batch) {
   Log& replayed = logs_[index];
   replayed.end = batch.header.NextOffset();
+  if (batch.header.IsControl()) return absl::OkStatus();
   written_ms_ = batch.header.max_timestamp_ms;
   elected_ms_ = replayed.elected_ms[batch.header.leader_epoch];
   std::map<std::string, Before> changed;
@@ -91,6 +92,10 @@ absl::Status GroupReplay::Replay(PartitionIndex index,
     ASSIGN_OR_RETURN(const group::RecordKey key, group::DecodeKey(encoded));
     replayed.rows[encoded] = {view.offset,
                               std::optional<std::string>(view.value)};
+    // Transactions and queues have their own checkers.
+    if (std::count(std::begin(kSimGroups), std::end(kSimGroups), key.group) ==
+        0)
+      continue;
     ReplayedGroup& state = groups_[key.group];
     if (!changed.contains(key.group)) {
       changed[key.group] = {{state.value.epoch, state.value.topics, {}},

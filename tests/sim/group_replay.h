@@ -24,11 +24,14 @@
 
 namespace barnabas::sim {
 
-// The only pattern of the simulation. It matches all topics that members read.
-// The patterns of Kafka's members would match internal topics too.
-inline constexpr char kAllTopics[] = "[^_].*";
+// The only pattern of the simulation. It matches all topics that members read,
+// and no topic of another workload.
+inline constexpr char kAllTopics[] = "[xy]";
 // The only group with classic members. It may have others too.
 inline constexpr char kClassicGroup[] = "d";
+// The groups of GroupWorkload. "a" and "c" have the same coordinator. "c" never
+// has members.
+inline constexpr const char* kSimGroups[] = {"a", "b", "c", kClassicGroup};
 
 // What the coordinators have received.
 struct GroupHistory {
