@@ -533,11 +533,16 @@ void BrokerNode::BeginStop() {
 
 bool BrokerNode::stopping() const { return up() && life_->stopping; }
 
-void BrokerNode::CheckEvictions() {
+int64_t BrokerNode::partition_tasks() const {
   int64_t tasks = 0;
   for (size_t i = 0; i < life_->partitions.size(); ++i)
     tasks +=
         static_cast<support::SimEventLoop*>(life_->partitions.At(i))->tasks();
+  return tasks;
+}
+
+void BrokerNode::CheckEvictions() {
+  const int64_t tasks = partition_tasks();
   if (std::exchange(life_->seen_tasks, tasks) == tasks) return;
   for (const auto& partition : table().All()) {
     const auto log = partition->Log();

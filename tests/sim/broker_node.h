@@ -169,6 +169,8 @@ class BrokerNode {
   // notices the error.
   void SetRemoteClockAhead(absl::Duration ahead);
   std::string RemoteProblems();
+  // The number of tasks that the partition loops of this run have begun.
+  int64_t partition_tasks() const;
   // Returns null if the broker does not have the partition.
   std::shared_ptr<broker::Partition> Find(const TopicPartition& key);
   const image::ClusterImage& image() const;

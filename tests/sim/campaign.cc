@@ -1,6 +1,6 @@
 // Runs the simulators with many seeds.
 //
-//   campaign test|soak|find SIMULATOR FIRST COUNT [EVENTS]
+//   campaign test|soak|list|find|trace SIMULATOR FIRST COUNT [EVENTS]
 //   campaign fingerprints COUNT
 //
 // README.md describes the modes. The exit code is 1 after a violation of an
@@ -30,10 +30,10 @@ namespace barnabas::sim {
 namespace {
 
 constexpr std::string_view kUsage =
-    "usage: campaign test|soak|find SIMULATOR FIRST COUNT [EVENTS]\n"
+    "usage: campaign test|soak|list|find|trace SIMULATOR FIRST COUNT [EVENTS]\n"
     "       campaign fingerprints COUNT\n"
     "SIMULATOR is raft, controllers, replication, groups, transactions, "
-    "queues, mirror, balance, remote or tiered.\n";
+    "queues, mirror, balance, remote, tiered or mixed.\n";
 
 constexpr uint64_t kSeedsPerSummary = 500;
 
@@ -55,7 +55,7 @@ class Campaign {
       return true;
     }
     if (arguments.mode == "find") return !campaign.FindViolation();
-    if (arguments.mode == "soak") return campaign.RunSeeds(/*twice=*/0);
+    if (arguments.mode != "test") return campaign.RunSeeds(/*twice=*/0);
     return campaign.RunSeeds(/*twice=*/arguments.count / 10) &&
            campaign.CheckActivity();
   }
@@ -89,6 +89,22 @@ class Campaign {
     std::cout << "seed " << seed << " violates " << outcome.broken << std::endl;
   }
 
+  void PrintReport(uint64_t seed) const {
+    if (arguments_.mode == "trace") {
+      const Outcome outcome =
+          Simulate({seed, std::nullopt, /*keep_trace=*/true});
+      for (const Decision& each : outcome.decisions)
+        std::cout << each.Text() << "\n";
+      for (const std::string& each : outcome.last_events)
+        std::cout << each << "\n";
+    } else if (arguments_.mode != "list") {
+      std::cout << ReportOf(seed, [this](const SimOptions& options) {
+        return Simulate(options);
+      });
+    }
+    std::cout << std::flush;
+  }
+
   bool FindViolation() const {
     for (uint64_t i = 0; i < arguments_.count; ++i) {
       const Outcome outcome = Simulate(arguments_.first + i);
@@ -109,9 +125,7 @@ class Campaign {
         ++broken_;
         // The violation is printed first, because shrinking takes a while.
         PrintViolation(seed, outcome);
-        std::cout << ReportOf(seed, [this](const SimOptions& options) {
-          return Simulate(options);
-        }) << std::flush;
+        PrintReport(seed);
       }
       if (done <= twice) Repeat(seed, outcome);
       if (done % kSeedsPerSummary == 0 || done == arguments_.count)
@@ -192,6 +206,7 @@ constexpr Simulator kSimulators[] = {
     {"balance", Campaign<BalanceCluster>::Run},
     {"remote", Campaign<RemoteCluster>::Run},
     {"tiered", Campaign<TieredCluster>::Run},
+    {"mixed", Campaign<MixedCluster>::Run},
 };
 
 int Run(const std::vector<std::string>& words) {
@@ -203,7 +218,8 @@ int Run(const std::vector<std::string>& words) {
     return EXIT_SUCCESS;
   }
   const bool valid =
-      (mode == "test" || mode == "soak" || mode == "find") &&
+      (mode == "test" || mode == "soak" || mode == "list" || mode == "find" ||
+       mode == "trace") &&
       (words.size() == 4 ||
        (words.size() == 5 && absl::SimpleAtoi(words[4], &arguments.events))) &&
       absl::SimpleAtoi(words[2], &arguments.first) &&

@@ -9,6 +9,8 @@
 #include "tests/sim/group_workload.h"
 #include "tests/sim/queue_workload.h"
 #include "tests/sim/replicated_cluster.h"
+#include "tests/sim/tiered_workload.h"
+#include "tests/sim/transaction_workload.h"
 
 namespace barnabas::sim {
 namespace {
@@ -41,20 +43,18 @@ void AddSetting(const std::string& key, const std::string& value,
   setting->set_value(value);
 }
 
-using TopicSettings = std::vector<std::pair<std::string, std::string>>;
+}  // namespace
 
-TopicSettings PlainSettings() {
+ReplicatedCluster::TopicSettings ReplicatedCluster::PlainSettings() {
   return {{"min.insync.replicas", "2"}, {"segment.ms", "1000"}};
 }
 
-TopicSettings CompactedSettings() {
+ReplicatedCluster::TopicSettings ReplicatedCluster::CompactedSettings() {
   TopicSettings settings = PlainSettings();
   settings.emplace_back("cleanup.policy", "compact");
   settings.emplace_back("delete.retention.ms", "100");
   return settings;
 }
-
-}  // namespace
 
 bool ReplicatedCluster::SetUp() {
   const auto is_ready = [this] {
@@ -75,9 +75,9 @@ bool ReplicatedCluster::SetUp() {
              change->mutable_settings());
   // After a short wait, followers must refuse a leader with a wrong log.
   // Queues would go back to the end of that log meanwhile, so they have a short
-  // wait only for unclean elections.
-  const bool is_short =
-      has_wrong_state_ != (clients_ == Clients::kQueues) && Draw(2) == 0;
+  // wait only for unclean elections, and not beside producers with flush=os.
+  const bool is_short = has_wrong_state_ != mix_.queues &&
+                        !(mix_.queues && mix_.producers) && Draw(2) == 0;
   const int64_t wait_ms = is_short ? Draw(500) : 30000;
   AddSetting("leader.election.wait.ms", absl::StrCat(wait_ms),
              change->mutable_settings());
@@ -87,27 +87,49 @@ bool ReplicatedCluster::SetUp() {
       "disk.stall.timeout.ms",
       absl::StrCat(absl::ToInt64Milliseconds(WrongStateFaults::kStallTimeout)),
       change->mutable_settings());
-  if (clients_ == Clients::kProducers) return Submit(config) && CreateTopics();
-  if (clients_ == Clients::kQueues) {
-    return Submit(config) && CreateInternalTopic(kOffsetsTopic) &&
-           (Draw(3) > 0 || CreateInternalTopic(kTransactionsTopic));
-  }
-  if (clients_ == Clients::kTransactions) {
-    if (Draw(3) == 0)
-      AddSetting("producer.id.expiration.ms", "1500",
-                 change->mutable_settings());
-    return Submit(config) && CreateTransactionTopics() &&
-           CreateInternalTopic(kOffsetsTopic) &&
-           CreateInternalTopic(kTransactionsTopic);
-  }
-  retention_ms_ = 1000 + Draw(5000);
+  // The checks of idempotent producers need logs that remember them.
+  if (mix_.transactions && !mix_.producers && Draw(3) == 0)
+    AddSetting("producer.id.expiration.ms", "1500", change->mutable_settings());
+  if (!mix_.groups) return Submit(config);
+  // The offsets of transactions must not expire.
+  retention_ms_ = mix_.transactions ? kHourMs : 1000 + Draw(5000);
   AddSetting("offsets.retention.ms", absl::StrCat(retention_ms_),
              change->mutable_settings());
   if (metadata_level_ >= image::kMixedGroupsLevel) {
     AddSetting("group.consumer.session.timeout.ms", "3000",
                change->mutable_settings());
   }
-  return Submit(config) && CreateInternalTopic(kOffsetsTopic);
+  return Submit(config);
+}
+
+bool ReplicatedCluster::MakeWorkloads() {
+  if (mix_.producers && !CreateProducerTopics()) return false;
+  if (mix_.transactions && !CreateTransactionTopics()) return false;
+  if ((mix_.groups || mix_.transactions || mix_.queues) &&
+      !CreateInternalTopic(kOffsetsTopic))
+    return false;
+  if ((mix_.transactions || (mix_.queues && Draw(3) == 0)) &&
+      !CreateInternalTopic(kTransactionsTopic))
+    return false;
+  if (mix_.tiering && !Submit(tiered_->Settings())) return false;
+  if (mix_.queues && !MakeQueues()) return false;
+  if (mix_.groups) MakeGroups();
+  if (mix_.transactions) {
+    const auto first = partitions_.begin() + IndexOf("debits");
+    transactions_ = std::make_unique<TransactionWorkload>(
+        SimTransactionalProducer::Deps{&scheduler_, &loop_, &links_, &brokers_},
+        std::vector(first, first + 3), &decisions_, &checker_,
+        &controller_checker_);
+  }
+  if (mix_.producers) MakeProducers();
+  return true;
+}
+
+int64_t ReplicatedCluster::IndexOf(const std::string& name) const {
+  return std::find_if(
+             partitions_.begin(), partitions_.end(),
+             [&](const SimPartition& each) { return each.name == name; }) -
+         partitions_.begin();
 }
 
 bool ReplicatedCluster::Submit(const active::AdminRequest& request) {
@@ -125,6 +147,7 @@ bool ReplicatedCluster::Submit(const active::AdminRequest& request) {
 }
 
 bool ReplicatedCluster::CreateInternalTopic(const char* name) {
+  if (checker_.image().FindTopic(name) != nullptr) return true;
   internal::v1::CreateOffsetsTopicRequest creation;
   creation.set_name(name);
   v1::AlterTopicsRequest request;
@@ -146,9 +169,7 @@ bool ReplicatedCluster::CreateInternalTopic(const char* name) {
 }
 
 std::optional<SimPartition> ReplicatedCluster::CreateTopic(
-    const std::string& name,
-    const std::vector<std::pair<std::string, std::string>>& settings,
-    int32_t replicas) {
+    const std::string& name, const TopicSettings& settings, int32_t replicas) {
   v1::CreateTopicsRequest request;
   v1::CreateTopic* const create = request.add_topics();
   create->set_name(name);
@@ -180,20 +201,21 @@ bool ReplicatedCluster::CreateTransactionTopics() {
          CreateTopic("balances", CompactedSettings()).has_value();
 }
 
-bool ReplicatedCluster::MakeQueues(const ReplicationFaults::Deps& cluster) {
-  std::vector sources = {CreateTopic("jobs", PlainSettings()),
-                         CreateTopic("keys", CompactedSettings())};
+bool ReplicatedCluster::MakeQueues() {
+  // The producers have a topic `keys` of their own.
+  std::vector sources = {
+      CreateTopic("jobs", PlainSettings()),
+      CreateTopic(mix_.producers ? "job-keys" : "keys", CompactedSettings())};
   // With an older copy of a disk, it could lose records without a trace.
   if (!has_wrong_state_ && Draw(3) > 0) {
     const auto replicas = static_cast<int32_t>(1 + Draw(2));
-    sources.push_back(
-        CreateTopic("volatile",
-                    {{"flush", "os"},
-                     {"min.insync.replicas", "1"},
-                     {"unclean.leader.election.enable", "true"},
-                     {"segment.ms", Draw(2) == 0 ? "500" : "60000"},
-                     {"retention.ms", "2000"}},
-                    replicas));
+    TopicSettings lossy = {{"flush", "os"},
+                           {"min.insync.replicas", "1"},
+                           {"unclean.leader.election.enable", "true"},
+                           {"segment.ms", Draw(2) == 0 ? "500" : "60000"},
+                           {"retention.ms", "2000"}};
+    if (mix_.tiering) lossy.emplace_back("remote.storage.enable", "false");
+    sources.push_back(CreateTopic("volatile", lossy, replicas));
   }
   TopicSettings settings = PlainSettings();
   settings.emplace_back(queue::kTakesDeadLettersKey, "true");
@@ -201,7 +223,7 @@ bool ReplicatedCluster::MakeQueues(const ReplicationFaults::Deps& cluster) {
                         absl::StrCat(QueueChecker::kLetterBytesMax));
   const std::optional<SimPartition> letters = CreateTopic("letters", settings);
   if (!letters.has_value()) return false;
-  QueueWorkload::Deps deps{.cluster = cluster,
+  QueueWorkload::Deps deps{.cluster = Parts(),
                            .scheduler = &scheduler_,
                            .loop = &loop_,
                            .violations = &controller_checker_,
@@ -225,18 +247,19 @@ bool ReplicatedCluster::MakeQueues(const ReplicationFaults::Deps& cluster) {
   return false;
 }
 
-void ReplicatedCluster::MakeGroups(const ReplicationFaults::Deps& cluster) {
-  GroupWorkload::Deps deps{.cluster = cluster,
+void ReplicatedCluster::MakeGroups() {
+  GroupWorkload::Deps deps{.cluster = Parts(),
                            .scheduler = &scheduler_,
                            .violations = &controller_checker_,
-                           .retention_ms = retention_ms_};
+                           .retention_ms = retention_ms_,
+                           .mix = mix_};
   if (decisions_.trace()) {
     deps.note = [this](const std::string& event) { Note(event); };
   }
   groups_ = std::make_unique<GroupWorkload>(deps);
 }
 
-bool ReplicatedCluster::CreateTopics() {
+bool ReplicatedCluster::CreateProducerTopics() {
   const bool syncs_all = Draw(2) == 0;
   const auto flush_of = [syncs_all](const Topic& topic) {
     return syncs_all ? FlushMode::kDisk : topic.flush;
@@ -305,13 +328,15 @@ void ReplicatedCluster::MakeProducers() {
     options.acks = acks;
     options.keys = partition.compacted ? 5 : 0;
     // With fewer records, the same number of events covers a longer time.
-    options.pause_max = absl::Milliseconds(10 + Draw(100)) *
-                        (has_wrong_state_ || tiered_ != nullptr ? 6 : 1);
+    options.pause_max =
+        absl::Milliseconds(10 + Draw(100)) *
+        (has_wrong_state_ || mix_.tiering || mix_.mixed ? 6 : 1);
     options.delivery_timeout = absl::Seconds(1 + Draw(12));
     producers_.push_back(std::make_unique<SimProducer>(options, deps));
     producers_.back()->Start();
   };
   for (const SimPartition& partition : partitions_) {
+    if (partition.internal) continue;
     add(partition, v1::ACKS_ALL);
     if (!partition.compacted) add(partition, v1::ACKS_LEADER);
   }

@@ -14,8 +14,6 @@
 namespace barnabas::sim {
 namespace {
 
-// "a" and "c" have the same coordinator. "c" never has members.
-constexpr const char* kGroups[] = {"a", "b", "c", kClassicGroup};
 constexpr const char* kReadTopics[] = {"x", "y"};
 constexpr const char* kAssignors[] = {"uniform", "range", "round-robin"};
 constexpr int32_t kPartitionsMax = 5;
@@ -73,7 +71,7 @@ GroupWorkload::GroupWorkload(const Deps& deps)
             .isolate = some(0.005),
             .slow = some(0.01),
             .table = some(0.5),
-            .compact = some(0.2)};
+            .compact = some(deps.mix.compaction ? 0.2 : 0)};
   const SimMember::Deps shared = {
       deps.scheduler, deps.cluster.links, deps.cluster.brokers,
       &members_,      &checker_,          deps.note};
@@ -82,7 +80,7 @@ GroupWorkload::GroupWorkload(const Deps& deps)
   const int64_t count = 3 + Draw(3);
   for (int32_t i = 0; i < count; ++i) {
     client::GroupConsumerOptions options;
-    options.group = kGroups[i < 2 ? 0 : Draw(2)];
+    options.group = kSimGroups[i < 2 ? 0 : Draw(2)];
     if (mixes && i == 2 && Draw(4) == 0) options.group = kClassicGroup;
     options.assignor =
         mixes ? kAssignors[Draw(std::size(kAssignors))] : assignor;
@@ -110,7 +108,8 @@ void GroupWorkload::AddKafkaMembers(bool mixes) {
   for (int32_t i = 0; i < count; ++i) {
     SimKafkaMember::Options options = {
         .node = kFirstKafkaMember + i,
-        .group = i < classic || Draw(3) == 0 ? kClassicGroup : kGroups[Draw(2)],
+        .group =
+            i < classic || Draw(3) == 0 ? kClassicGroup : kSimGroups[Draw(2)],
         .instance_id = Draw(2) == 0 ? absl::StrCat("pod-", i) : "",
         .assignor = kAssignors[Draw(std::size(kAssignors))],
         .rebalance_timeout_ms = static_cast<int32_t>(1000 + Draw(3000))};
@@ -206,8 +205,9 @@ void GroupWorkload::OnTable(BrokerNode& broker) {
 
 void GroupWorkload::OnCoordinator(BrokerNode& broker) {
   Decisions& d = decisions_;
-  const auto& partitions = *deps_.cluster.partitions;
-  const TopicPartition& key = partitions[d.Draw(0, std::ssize(partitions))].key;
+  const TopicPartition key{
+      deps_.cluster.checker->image().FindTopic(kOffsetsTopic)->id,
+      PartitionIndex(static_cast<int32_t>(d.Draw(0, kSimOffsetsPartitions)))};
   const auto take = [&](double rate, const char* verb) {
     return d.Chance(rate) && broker.up() && d.Take(verb, broker.id().value());
   };
@@ -215,7 +215,8 @@ void GroupWorkload::OnCoordinator(BrokerNode& broker) {
     broker.coordinator_loop().SetPaused(false);
     broker.table_worker().SetStalled(false);
   }
-  if (take(rates_.slow, "pause coordinator"))
+  // The checks of queues need a bound on the delay of calls between brokers.
+  if (!deps_.mix.queues && take(rates_.slow, "pause coordinator"))
     broker.coordinator_loop().SetPaused(true);
   if (take(rates_.slow, "stall table")) broker.table_worker().SetStalled(true);
   if (take(rates_.compact, "compact offsets")) broker.Compact(key);
@@ -257,6 +258,11 @@ void GroupWorkload::OnTopic(int64_t number) {
     request.add_topics()->set_name(name);
     request.mutable_topics(0)->set_partitions(partitions);
     request.mutable_topics(0)->set_replication_factor(1);
+    if (deps_.mix.tiering) {
+      v1::SettingValue& setting = *request.mutable_topics(0)->add_settings();
+      setting.set_key("remote.storage.enable");
+      setting.set_value("false");
+    }
     Submit(request);
   } else if (remove && d.Take("delete topic", number)) {
     v1::DeleteTopicsRequest request;
@@ -280,8 +286,8 @@ void GroupWorkload::Submit(active::AdminRequest request) {
 
 void GroupWorkload::OnCaller() {
   Decisions& d = decisions_;
-  const int64_t number = d.Draw(0, std::ssize(kGroups));
-  const std::string name = kGroups[number];
+  const int64_t number = d.Draw(0, std::ssize(kSimGroups));
+  const std::string name = kSimGroups[number];
   const char* const topic = kReadTopics[d.Draw(0, std::ssize(kReadTopics))];
   const auto partition = static_cast<int32_t>(d.Draw(0, 3));
   if (d.Chance(0.3) && d.Take("get offsets", number)) {
@@ -406,13 +412,13 @@ bool GroupWorkload::IsStable(const std::string& name) {
 }
 
 std::string GroupWorkload::Settle() {
-  for (const char* const name : kGroups) {
+  for (const char* const name : kSimGroups) {
     if (IsStable(name)) continue;
     read_.clear();
     return absl::StrCat("group ", name, " is not stable");
   }
   std::string missing;
-  for (const char* const name : kGroups) {
+  for (const char* const name : kSimGroups) {
     if (read_.contains(name)) continue;
     Call(name, RequestFor<v1::GetOffsetsRequest>(name));
     missing = absl::StrCat("the offsets of group ", name, " cannot be read");

@@ -17,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/sim/cluster_mix.h"
 #include "tests/sim/group_checker.h"
 #include "tests/sim/replication_faults.h"
 #include "tests/sim/sim_kafka_member.h"
@@ -34,6 +35,7 @@ class GroupWorkload {
     ControllerChecker* violations = nullptr;
     // The cluster's offsets.retention.ms.
     int64_t retention_ms = 0;
+    ClusterMix mix;
     // Gets a description of each frame and call. May be null.
     std::function<void(const std::string&)> note;
   };

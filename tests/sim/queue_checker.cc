@@ -103,6 +103,18 @@ std::shared_ptr<broker::Partition> QueueChecker::LeaderOf(
   return nullptr;
 }
 
+bool QueueChecker::IsEvicted(const QueueHistory& history, Offset offset) const {
+  const auto leader = LeaderOf(history.partition.key);
+  if (leader == nullptr) return false;
+  const auto now = leader->Serve(std::nullopt);
+  return now.ok() && offset >= now->log_start && offset < now->local_start;
+}
+
+void QueueChecker::CountIfEvicted(const char* event,
+                                  const QueueHistory& history, Offset offset) {
+  if (IsEvicted(history, offset)) ++evicted_[event];
+}
+
 void QueueChecker::OnTask() {
   // The causes are read before their effects.
   absl::Status followed;
@@ -220,6 +232,7 @@ SimDelivery* QueueChecker::Add(SimDelivery given, size_t response_size) {
   fingerprint_ = SplitMix64(fingerprint_ ^ delivery.lease ^
                             static_cast<uint64_t>(delivery.offset.value()));
   ++counts_[QueueCounts::kDelivery];
+  CountIfEvicted("evicted deliveries", history, delivery.offset);
   if (delivery.session != 0) ++counts_[QueueCounts::kSessionDelivery];
   if (delivery.count > 1) ++counts_[QueueCounts::kRedelivery];
 
@@ -314,7 +327,7 @@ void QueueChecker::CheckAgainst(const SimDelivery& delivery,
   }
   if (punctual_in_ != deps_.replicas->image().version() ||
       history.queue->settings.ordered || other.load != delivery.load ||
-      delivery.count != other.count + 1)
+      delivery.count != other.count + 1 || IsEvicted(history, offset))
     return;
   ++counts_[QueueCounts::kPunctualRedelivery];
   if (Now() <= other.due_latest + kPunctuality) return;

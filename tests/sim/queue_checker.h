@@ -23,6 +23,7 @@
 #include "barnabas/v1/queues.pb.h"
 #include "broker/dispatch/share_requests.h"
 #include "broker/queue/queue_partition.h"
+#include "tests/sim/cluster_mix.h"
 #include "tests/sim/controller_checker.h"
 #include "tests/sim/queue_counts.h"
 #include "tests/sim/queue_history.h"
@@ -90,6 +91,10 @@ class QueueChecker {
     return logs_.at(key);
   }
   QueueCounts& counts() { return counts_; }
+  // Counts an event in `evicted()` if only the store has the record.
+  void CountIfEvicted(const char* event, const QueueHistory& history,
+                      Offset offset);
+  const NamedCounts& evicted() const { return evicted_; }
   uint64_t fingerprint() const { return fingerprint_; }
 
  private:
@@ -108,6 +113,8 @@ class QueueChecker {
   QueueHistory* Find(std::string_view queue, const TopicPartition& key);
   // Returns null unless the broker leads in the latest metadata.
   std::shared_ptr<broker::Partition> LeaderOf(const TopicPartition& key) const;
+  // Whether the leader must read the record from the store.
+  bool IsEvicted(const QueueHistory& history, Offset offset) const;
 
   // Completes `delivery`, whose `earliest` is the beginning of the call.
   SimDelivery* Add(SimDelivery delivery, size_t response_size);
@@ -142,6 +149,7 @@ class QueueChecker {
   // The version of the metadata for which ExpectPunctuality holds.
   std::optional<LogIndex> punctual_in_;
   QueueCounts counts_;
+  NamedCounts evicted_;
   uint64_t fingerprint_ = 0;
 };
 

@@ -84,6 +84,8 @@ void QueueChecker::ReplayProgress(const record::BatchView& batch) {
     const bool is_row = key.type == group::RecordType::kProgressRow;
     if (!is_row && key.type != group::RecordType::kProgress) return;
     const TopicPartition partition{*TopicId::Parse(key.name), key.partition};
+    // LastingPhase has queues of its own.
+    if (Find(key.group, partition) == nullptr) return;
     Replayed& replayed = replayed_[{key.group, partition}];
     const std::string value(view.value.value_or(""));
     if (!is_row) {
@@ -274,6 +276,7 @@ void QueueChecker::ReplayLetter(const record::RecordView& letter) {
   if (deps_.note != nullptr)
     Note(history, absl::StrCat("offset ", number, " has a letter"));
   ++counts_[QueueCounts::kLetter];
+  CountIfEvicted("evicted letters", history, offset);
   if (record.died > Now())
     return Break("Q6", history, offset, "its letter precedes its dead state");
   if (history.log == nullptr) return;

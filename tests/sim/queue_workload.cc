@@ -283,10 +283,13 @@ void QueueWorkload::Requeue(QueueHistory& history, int64_t choice) {
   const auto call = Intervene(history, Offset(0), {offset, offset.Next()});
   router->Requeue(
       {}, std::move(request), Now() + kOperatorTimeout,
-      [this, call](const absl::StatusOr<v1::RequeueResponse>& response) {
-        if (response.ok() && !response->results(0).has_error() &&
-            !response->results(0).already_unfinished())
-          ++checker_.counts()[QueueCounts::kRequeue];
+      [this, call, &history,
+       offset](const absl::StatusOr<v1::RequeueResponse>& response) {
+        if (!response.ok() || response->results(0).has_error() ||
+            response->results(0).already_unfinished())
+          return;
+        ++checker_.counts()[QueueCounts::kRequeue];
+        checker_.CountIfEvicted("evicted requeues", history, offset);
       });
 }
 

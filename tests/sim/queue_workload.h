@@ -59,6 +59,9 @@ class QueueWorkload {
   // Call it repeatedly after Heal. Returns what is still missing, or an empty
   // text when all phases of SimQueueWorker are over (Q9).
   std::string Settle();
+  void StopWorkers() {
+    for (const auto& worker : workers_) worker->Stop();
+  }
 
   QueueChecker& checker() { return checker_; }
 

@@ -9,6 +9,8 @@
 #include "metadata/image/features.h"
 #include "proto/types/offsets_topic.h"
 #include "tests/sim/group_workload.h"
+#include "tests/sim/lasting_phase.h"
+#include "tests/sim/probe_client.h"
 #include "tests/sim/queue_workload.h"
 #include "tests/sim/restore_check.h"
 #include "tests/sim/tiered_workload.h"
@@ -18,7 +20,7 @@ namespace barnabas::sim {
 namespace {
 
 constexpr int kControllers = 3;
-constexpr int32_t kBrokerIds[] = {101, 102, 103};
+constexpr int32_t kFirstBrokerId = 101;
 constexpr absl::Duration kRecoveryMax = absl::Seconds(120);
 // From the recovery of the cluster until all groups are stable: a session and a
 // rebalance timeout of at most 6 s each, the timeout of a lost JoinGroup, and
@@ -52,6 +54,8 @@ void DeleteTopicsLostBy(BrokerNode& broker, ControllerNode* leader) {
   if (leader == nullptr || !broker.up() || broker.epoch().has_value()) return;
   v1::DeleteTopicsRequest request;
   leader->driver().image().ForEachTopic([&](const image::TopicState& topic) {
+    // A queue reads this topic.
+    if (topic.name == "volatile") return;
     for (int32_t i = 0; i < std::ssize(topic.partitions); ++i) {
       if (topic.partitions[i].replicas == std::vector{broker.id()} &&
           !broker.files().Exists(
@@ -93,6 +97,7 @@ void ReplicationOutcome::Add(const ReplicationOutcome& other) {
   refused_leaders += other.refused_leaders;
   waited_in_vain += other.waited_in_vain;
   for (const auto& [name, count] : other.tiered) tiered[name] += count;
+  for (const auto& [name, count] : other.mixed) mixed[name] += count;
   if (other.transactions.has_value()) {
     if (!transactions.has_value()) transactions.emplace();
     transactions->Add(*other.transactions);
@@ -107,10 +112,12 @@ void ReplicationOutcome::Add(const ReplicationOutcome& other) {
 }
 
 std::string ReplicationOutcome::Text() const {
-  if (!tiered.empty()) {
+  if (!tiered.empty() || !mixed.empty()) {
     std::string text;
-    for (const auto& [name, count] : tiered)
-      absl::StrAppend(&text, count, " ", name, ", ");
+    for (const NamedCounts* counts : {&mixed, &tiered}) {
+      for (const auto& [name, count] : *counts)
+        absl::StrAppend(&text, count, " ", name, ", ");
+    }
     return absl::StrCat(text, elections, " elections, ", faults.crashes,
                         " crashes, ", full_copies, " new replicas, ",
                         WrongStateText());
@@ -147,6 +154,15 @@ std::string ReplicationOutcome::WrongStateText() const {
 }
 
 bool ReplicationOutcome::IsBusy() const {
+  if (!mixed.empty()) {
+    for (const char* name :
+         {"blocked stores", "early evictions", "evicted deliveries",
+          "evicted letters", "evicted requeues", "full disks", "lasting faults",
+          "nested tasks", "reported stalls", "slow batches", "slow links"}) {
+      if (!mixed.contains(name) || mixed.at(name) == 0) return false;
+    }
+    if (!tiered.contains("restores")) return false;
+  }
   if (!tiered.empty()) return TieredWorkload::HasAll(tiered) && full_copies > 0;
   const bool wrong =
       wrong_state.old_copies > 0 && wrong_state.lost_files > 0 &&
@@ -162,9 +178,9 @@ bool ReplicationOutcome::IsBusy() const {
          full_copies > 0 && faults.crashes > 0 && faults.cut_links > 0;
 }
 
-ReplicatedCluster::ReplicatedCluster(const SimOptions& options, Clients clients,
-                                     bool tiered)
-    : clients_(clients),
+ReplicatedCluster::ReplicatedCluster(const SimOptions& options,
+                                     const ClusterMix& mix)
+    : mix_(mix),
       decisions_(options),
       scheduler_(options.seed),
       loop_(&scheduler_),
@@ -179,24 +195,30 @@ ReplicatedCluster::ReplicatedCluster(const SimOptions& options, Clients clients,
   metadata_level_ = age == 0   ? image::kGroupsLevel
                     : age == 1 ? image::kKafkaLevel
                                : image::kReleasedLevel;
-  if (clients_ == Clients::kTransactions || clients_ == Clients::kQueues ||
-      tiered)
+  if (mix_.transactions || mix_.queues || mix_.tiering || mix_.mixed)
     metadata_level_ = image::kReleasedLevel;
-  has_wrong_state_ = clients_ != Clients::kGroups &&
+  // A wrong clock stays until the end, and a lasting fault must be the only
+  // one.
+  has_wrong_state_ = !mix_.groups && !mix_.lasts_at_end &&
                      metadata_level_ >= image::kLogComparisonLevel &&
-                     Draw(3) > (clients_ == Clients::kProducers ? 0 : 1);
-  if (clients_ == Clients::kQueues) {
+                     Draw(3) > (mix_.producers && !mix_.mixed ? 0 : 1);
+  if (mix_.queues) {
     queue_limits_ = {.partition = {.unfinished_max = 6 + Draw(25),
                                    .dead_max = 2 + Draw(10),
                                    .reasons_max = 2 + Draw(10)},
                      .unfinished_max = 20 + Draw(100),
                      .idle_max = absl::Milliseconds(200 << Draw(8))};
+    if (mix_.tight_queue_limit)
+      queue_limits_->unfinished_max = queue_limits_->partition.unfinished_max;
   }
-  if (tiered)
+  if (mix_.tiering)
     tiered_ = std::make_unique<TieredWorkload>(
         TieredChecker::Deps{&loop_, &checker_, &brokers_, &partitions_,
                             &controller_checker_},
-        &decisions_, scheduler_.Draw(), has_wrong_state_);
+        &decisions_, scheduler_.Draw(),
+        TieredWorkload::Faults{
+            .wrong_clock = !has_wrong_state_ && !mix_.lasts_at_end,
+            .claim = mix_.lasting_fault == LastingFault::kNone});
   MakeControllers();
   MakeBrokers();
 }
@@ -276,9 +298,13 @@ void ReplicatedCluster::MakeBrokers() {
       transactions_->checker().OnMarked(broker, call);
   };
   world.queue_limits = queue_limits_;
-  if (tiered_ != nullptr) world.store = tiered_->store();
+  world.partition_loops = mix_.two_loops ? 2 : 1;
+  world.runs_now = mix_.runs_now;
+  // On a larger disk, each segment would reserve 1 MiB.
+  if (mix_.small_disks) world.disk_bytes = 900 * kKiB;
   world.has_sound_files = !has_wrong_state_;
-  for (const int32_t id : kBrokerIds) {
+  for (int32_t id = kFirstBrokerId; id < kFirstBrokerId + mix_.brokers; ++id) {
+    if (tiered_ != nullptr) world.store = &tiered_->RouteOf(BrokerId(id));
     world.journal_shape.ring_bytes = 2 * kKiB << Draw(4);
     world.disk_time_max = absl::Milliseconds(1 + Draw(Draw(4) == 0 ? 60 : 5));
     brokers_.push_back(std::make_unique<BrokerNode>(world, BrokerId(id)));
@@ -295,23 +321,23 @@ bool ReplicatedCluster::RunUntil(const std::function<bool()>& done,
         // No task has run if the time has advanced.
         const absl::Duration now = scheduler_.clock()->Monotonic();
         if (std::exchange(looked_at, now) != now &&
-            (queues_ != nullptr || tiered_ != nullptr))
+            (queues_ != nullptr || tiered_ != nullptr || mix_.mixed))
           return done();
         for (const auto& controller : controllers_) controller->Look();
         for (const auto& broker : brokers_) broker->Look();
-        checker_.OnTask();
-        if (tiered_ != nullptr) tiered_->OnTask();
+        if (checker_.OnTask()) {
+          if (tiered_ != nullptr) tiered_->OnTask();
+          if (queues_ != nullptr) queues_->checker().OnTask();
+        }
         if (groups_ != nullptr) groups_->checker().OnTask();
-        if (queues_ != nullptr) queues_->checker().OnTask();
-        return !controller_checker_.broken().empty() || done();
+        return IsBroken() || done();
       },
       limit, kStepsMax);
   if (waited == support::Waited::kLivelock) {
     controller_checker_.Break(
         absl::StrCat("P16: ", kStepsMax, " tasks in one wait", Describe()));
   }
-  return waited == support::Waited::kDone &&
-         controller_checker_.broken().empty();
+  return waited == support::Waited::kDone && !IsBroken();
 }
 
 void ReplicatedCluster::CheckTransactionsSettle() {
@@ -321,34 +347,20 @@ void ReplicatedCluster::CheckTransactionsSettle() {
   };
   pass(absl::Seconds(1));
   std::string missing;
-  for (int i = 0; i < 150 && controller_checker_.broken().empty(); ++i) {
+  for (int i = 0; i < 150 && !IsBroken(); ++i) {
     missing = transactions_->Settle();
     if (missing.empty()) return;
     pass(absl::Milliseconds(200));
     // A broker may have ended its stop.
     CheckLiveness();
   }
-  if (controller_checker_.broken().empty())
+  if (!IsBroken())
     controller_checker_.Break(absl::StrCat("T6: ", missing, Describe()));
-}
-
-void ReplicatedCluster::CheckStoreSettles() {
-  const absl::Duration until = scheduler_.clock()->Monotonic() + kRecoveryMax;
-  while (controller_checker_.broken().empty()) {
-    const std::string missing = tiered_->Settle();
-    if (missing.empty()) return;
-    if (scheduler_.clock()->Monotonic() > until)
-      return controller_checker_.Break(
-          absl::StrCat("O7: ", missing, Describe()));
-    RunUntil([] { return false; }, absl::Milliseconds(200));
-    // A broker may have ended its stop.
-    CheckLiveness();
-  }
 }
 
 void ReplicatedCluster::CheckQueuesSettle() {
   const absl::Duration until = scheduler_.clock()->Monotonic() + kDrainingMax;
-  while (controller_checker_.broken().empty()) {
+  while (!IsBroken()) {
     const std::string missing = queues_->Settle();
     if (missing.empty()) return;
     if (scheduler_.clock()->Monotonic() > until) {
@@ -487,23 +499,19 @@ void ReplicatedCluster::CheckLiveness() {
     // Some were about to stop when the faults ended.
     for (const auto& broker : brokers_) {
       if (!broker->up()) broker->Start();
-      if (queues_ == nullptr)
-        DeleteTopicsLostBy(*broker, LeaderAmong(controllers_));
+      DeleteTopicsLostBy(*broker, LeaderAmong(controllers_));
     }
     if (wrong_state_ != nullptr) wrong_state_->CheckHealth();
     return HasRecovered();
   };
-  if (!RunUntil(recovered, kRecoveryMax) &&
-      controller_checker_.broken().empty()) {
+  if (!RunUntil(recovered, kRecoveryMax) && !IsBroken()) {
     controller_checker_.Break(
         absl::StrCat("P16: the cluster does not recover", Describe()));
   }
 }
 
 void ReplicatedCluster::CheckRepaired() {
-  for (int round = 0;
-       checker_.HasWrongLog() && controller_checker_.broken().empty();
-       ++round) {
+  for (int round = 0; checker_.HasWrongLog() && !IsBroken(); ++round) {
     // A report that was sent during a fault may take 5 s to time out.
     if (round == 50) {
       return controller_checker_.Break(
@@ -515,70 +523,53 @@ void ReplicatedCluster::CheckRepaired() {
   }
 }
 
-void ReplicatedCluster::CheckGroupsSettle() {
-  const absl::Duration until = scheduler_.clock()->Monotonic() + kSettlingMax;
-  while (controller_checker_.broken().empty()) {
-    const std::string missing = groups_->Settle();
+void ReplicatedCluster::CheckSettles(
+    const char* invariant, absl::Duration limit,
+    const std::function<std::string()>& settle) {
+  const absl::Duration until = scheduler_.clock()->Monotonic() + limit;
+  while (!IsBroken()) {
+    const std::string missing = settle();
     if (missing.empty()) return;
     if (scheduler_.clock()->Monotonic() > until) {
       return controller_checker_.Break(
-          absl::StrCat("G12: ", missing, Describe()));
+          absl::StrCat(invariant, ": ", missing, Describe()));
     }
     RunUntil([] { return false; }, absl::Milliseconds(200));
-    // The groups may have written since, or a broker may have ended its stop.
+    // Clients may have written since, or a broker may have ended its stop.
     CheckLiveness();
   }
 }
 
-ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
-  ReplicationFaults::Deps cluster{.decisions = &decisions_,
-                                  .controllers = &controllers_,
-                                  .brokers = &brokers_,
-                                  .partitions = &partitions_,
-                                  .quorum = &quorum_,
-                                  .links = &links_,
-                                  .checker = &checker_};
-  if (!SetUp() || (tiered_ != nullptr && !Submit(tiered_->Settings())) ||
-      (clients_ == Clients::kQueues && !MakeQueues(cluster))) {
-    controller_checker_.Break("P16: the cluster does not start");
-    outcome_.broken = controller_checker_.broken();
-    return outcome_;
-  }
-  int64_t step_ms_max = 60;
-  if (clients_ == Clients::kGroups) {
-    MakeGroups(cluster);
-    // Fewer and longer outages, because the timeouts of members take seconds.
-    cluster.outages = 0.25;
-    step_ms_max = 200;
-  } else if (clients_ == Clients::kTransactions) {
-    transactions_ = std::make_unique<TransactionWorkload>(
-        SimTransactionalProducer::Deps{&scheduler_, &loop_, &links_, &brokers_},
-        std::vector(partitions_.begin(), partitions_.begin() + 3), &decisions_,
-        &checker_, &controller_checker_);
-    cluster.outages = 0.5;
-    cluster.deposes_unnoticed = true;
-    step_ms_max = 150;
-  } else if (clients_ == Clients::kQueues) {
-    // Many short runs find more than a few long ones.
-    if (Draw(3) > 0) events /= 3;
+ReplicationFaults::Deps ReplicatedCluster::Parts() {
+  return {.decisions = &decisions_,
+          .controllers = &controllers_,
+          .brokers = &brokers_,
+          .partitions = &partitions_,
+          .quorum = &quorum_,
+          .links = &links_,
+          .checker = &checker_};
+}
+
+ReplicationFaults::Deps ReplicatedCluster::ChooseFaults() {
+  ReplicationFaults::Deps cluster = Parts();
+  // Groups get fewer outages, because the timeouts of members take seconds.
+  cluster.outages = mix_.groups ? 0.25 : mix_.transactions ? 0.5 : 1;
+  cluster.deposes_unnoticed = mix_.transactions || mix_.queues;
+  cluster.compacts = mix_.compaction;
+  // With four brokers, all partitions can move.
+  cluster.move_factor = !mix_.moves ? 0 : mix_.brokers > 3 ? 0.25 : 1;
+  if (mix_.queues) {
     if (Draw(2) == 0) cluster.all_down = 0.015;
     cluster.isolates_deposed = Draw(2) == 0;
     const image::TopicState* const lossy =
         checker_.image().FindTopic("volatile");
     cluster.replaces_disks =
         lossy == nullptr || lossy->partitions[0].replicas.size() > 1;
-    // The topics of MakeQueues are the last ones: jobs, keys and letters.
-    cluster.loses_start = std::ssize(partitions_) - 3;
-    cluster.deposes_unnoticed = true;
-    step_ms_max = 150;
-  } else {
-    MakeProducers();
+    cluster.loses_start = IndexOf("jobs");
   }
   // Uploads and points need some seconds without an outage.
-  if (tiered_ != nullptr) {
-    cluster.outages /= 2;
-    cluster.moves = 0.02;
-  }
+  if (mix_.tiering) cluster.outages /= 2;
+  if (mix_.tiering || mix_.mixed) cluster.moves = 0.02;
   if (has_wrong_state_) {
     // The replicas need time to catch up between the faults.
     cluster.outages = 0.2;
@@ -586,14 +577,15 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
       return wrong_state_ == nullptr || wrong_state_->BeforeStart(broker);
     };
   }
-  const auto draw = [this](int64_t end) { return Draw(end); };
-  ReplicationFaults faults(cluster, draw);
-  if (has_wrong_state_ && !faults.planned_only()) {
-    wrong_state_ = std::make_unique<WrongStateFaults>(
-        cluster, scheduler_.clock(), &controller_checker_, draw);
-  }
+  return cluster;
+}
+
+void ReplicatedCluster::RunFaults(ReplicationFaults& faults, int64_t events) {
+  const int64_t step_ms_max = mix_.groups                        ? 200
+                              : mix_.transactions || mix_.queues ? 150
+                                                                 : 60;
   outcome_.events = 0;
-  while (outcome_.events < events && controller_checker_.broken().empty()) {
+  while (outcome_.events < events && !IsBroken()) {
     decisions_.BeginStep(scheduler_.clock()->Monotonic());
     RunUntil([] { return false; },
              absl::Milliseconds(decisions_.Draw(1, step_ms_max)));
@@ -603,58 +595,137 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     if (transactions_ != nullptr) transactions_->Step();
     if (queues_ != nullptr) queues_->Step();
     if (tiered_ != nullptr) tiered_->Step();
-    if (clients_ != Clients::kGroups) continue;
+    if (mix_.mixed) StepConditions();
+    if (!mix_.groups) continue;
     for (const auto& broker : brokers_) {
       DeleteTopicsLostBy(*broker, LeaderAmong(controllers_));
     }
   }
-  if (controller_checker_.broken().empty()) {
-    Note("all faults end");
-    faults.Heal();
-    if (wrong_state_ != nullptr) wrong_state_->Heal();
-    for (const auto& producer : producers_) producer->Finish();
-    if (groups_ != nullptr) groups_->Heal();
-    if (transactions_ != nullptr) transactions_->Heal();
-    if (queues_ != nullptr) queues_->Heal();
-    if (tiered_ != nullptr) tiered_->HealForMoves();
+}
+
+void ReplicatedCluster::Recover(ReplicationFaults& faults) {
+  Note("all faults end");
+  if (mix_.mixed) EndConditions();
+  faults.Heal();
+  if (wrong_state_ != nullptr) wrong_state_->Heal();
+  for (const auto& producer : producers_) producer->Finish();
+  if (groups_ != nullptr) groups_->Heal();
+  if (transactions_ != nullptr) transactions_->Heal();
+  if (queues_ != nullptr) queues_->Heal();
+  if (tiered_ != nullptr) tiered_->HealForMoves();
+  CheckLiveness();
+  CheckRepaired();
+  // Until here, the store may be away.
+  if (tiered_ != nullptr) tiered_->Heal();
+  if (wrong_state_ != nullptr && wrong_state_->has_wrong_clock()) {
+    // Retention runs every five seconds.
+    RunUntil([] { return false; }, absl::Seconds(6));
     CheckLiveness();
-    CheckRepaired();
-    // Until here, the store may be away.
-    if (tiered_ != nullptr) tiered_->Heal();
-    if (wrong_state_ != nullptr && wrong_state_->has_wrong_clock()) {
-      // Retention runs every five seconds.
-      RunUntil([] { return false; }, absl::Seconds(6));
-      CheckLiveness();
-    }
-    if (groups_ != nullptr) CheckGroupsSettle();
-    if (transactions_ != nullptr) {
-      CheckTransactionsSettle();
-      CheckLiveness();
-    }
-    if (queues_ != nullptr) {
-      CheckQueuesSettle();
-      CheckLiveness();
-    }
-    if (tiered_ != nullptr) CheckStoreSettles();
   }
-  if (controller_checker_.broken().empty()) {
-    checker_.CheckHealed({.planned_only = faults.planned_only(),
-                          .full_disks = faults.counts().full_disks > 0});
+  if (groups_ != nullptr)
+    CheckSettles("G12", kSettlingMax, [this] { return groups_->Settle(); });
+  if (transactions_ != nullptr) {
+    CheckTransactionsSettle();
+    CheckLiveness();
+  }
+  if (queues_ != nullptr) {
+    CheckQueuesSettle();
+    // Each load of an idle queue is a write, which the next point would need.
+    queues_->StopWorkers();
+    CheckLiveness();
+  }
+  if (mix_.lasts_at_end) RunLastingPhase();
+  if (tiered_ != nullptr)
+    CheckSettles("O7", kRecoveryMax, [this] { return tiered_->Settle(); });
+  // The finding of a claim remains.
+  if (mix_.mixed && (tiered_ == nullptr || !tiered_->checker().claimed()))
+    CheckHealthSettles();
+}
+
+ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
+  const bool started = SetUp();
+  if (started && !mix_.lasts_at_end) RunLastingPhase();
+  if (!started || IsBroken() || !MakeWorkloads()) {
+    controller_checker_.Break("P16: the cluster does not start");
+    outcome_.broken = controller_checker_.broken();
+    return Finish();
+  }
+  // Many short runs find more than a few long ones, but evictions take time.
+  if (lasting_ != nullptr || (mix_.queues && !mix_.tiering && Draw(3) > 0))
+    events /= 3;
+  const ReplicationFaults::Deps cluster = ChooseFaults();
+  const auto draw = [this](int64_t end) { return Draw(end); };
+  ReplicationFaults faults(cluster, draw);
+  if (has_wrong_state_ && !faults.planned_only()) {
+    wrong_state_ = std::make_unique<WrongStateFaults>(
+        cluster, scheduler_.clock(), &controller_checker_, draw);
+  }
+  RunFaults(faults, events);
+  if (!IsBroken()) Recover(faults);
+  outcome_.faults = faults.counts();
+  if (!IsBroken()) {
+    // Groups isolate brokers, and the conditions can depose a leader too.
+    const bool disturbed =
+        mix_.groups || mix_.slow_links || mix_.small_disks || mix_.lasts_at_end;
+    checker_.CheckHealed(
+        {.planned_only = faults.planned_only() && !disturbed,
+         .full_disks = faults.counts().full_disks > 0 || mix_.small_disks ||
+                       mix_.lasting_fault == LastingFault::kDiskFull});
   }
   outcome_.broken = controller_checker_.broken();
   if (outcome_.broken.empty() && tiered_ != nullptr && Draw(2) == 0)
     outcome_.broken = CheckRestores(tiered_->checker(), scheduler_.Draw());
   if (outcome_.broken.empty() && tiered_ != nullptr && !has_wrong_state_ &&
-      Draw(4) == 0) {
-    outcome_.broken = tiered_->LoseAllReplicas([this](const auto& request) {
-      if (ControllerNode* const leader = LeaderAmong(controllers_))
-        leader->driver().Submit(request, [](const auto&) {});
-      scheduler_.RunFor(absl::Milliseconds(200));
-    });
+      !mix_.groups && !mix_.queues && Draw(4) == 0) {
+    outcome_.broken = LoseAllReplicas();
   }
+  return Finish();
+}
+
+std::string ReplicatedCluster::LoseAllReplicas() {
+  const TopicPartition& key = partitions_.front().key;
+  // The store has all earlier records. If the write fails, nothing is lost.
+  ProbeClient(Parts(), scheduler_.clock(),
+              std::bind_front(&ReplicatedCluster::RunUntil, this))
+      .Write(key, /*count=*/1, /*value_bytes=*/1)
+      .IgnoreError();
+  if (IsBroken()) return controller_checker_.broken();
+  std::string broken = tiered_->LoseAllReplicas([this](const auto& request) {
+    if (ControllerNode* const leader = LeaderAmong(controllers_))
+      leader->driver().Submit(request, [](const auto&) {});
+    scheduler_.RunFor(absl::Milliseconds(200));
+  });
+  if (!broken.empty() ||
+      !tiered_->checker().counts().contains("lost partitions") ||
+      checker_.CommittedEnd(key) <=
+          Offset(checker_.image().RemoteOf(key).end()))
+    return broken;
+  // The other checkers do not expect this loss.
+  ControllerChecker violations;
+  HealthChecker health({scheduler_.clock(), &controllers_, &violations});
+  health.OnLost(key);
+  const absl::Duration until = links_.Now() + kRecoveryMax;
+  while (violations.broken().empty() && links_.Now() < until) {
+    health.Check();
+    if (health.counts().reported_losses > 0) {
+      ++tiered_->checker().counts()["reported losses"];
+      return "";
+    }
+    scheduler_.RunFor(absl::Milliseconds(500));
+  }
+  return "H2: after the loss of all logs:" + health.Settle();
+}
+
+ReplicationOutcome ReplicatedCluster::Finish() {
   if (outcome_.broken == ReplicationChecker::kWaitedInVain) {
     outcome_.broken.clear();
     outcome_.waited_in_vain = 1;
+  }
+  if (mix_.mixed) {
+    CountMixedEvents();
+    if (!outcome_.broken.empty())
+      absl::StrAppend(&outcome_.broken, "\n  mix: ", mix_.Text(),
+                      has_wrong_state_ ? "; wrong state" : "");
   }
   if (wrong_state_ != nullptr) outcome_.wrong_state = wrong_state_->counts();
   outcome_.refused_leaders = checker_.refused_leaders();
@@ -677,7 +748,6 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
   outcome_.elections = checker_.elections();
   outcome_.isr_changes = checker_.isr_changes();
   outcome_.full_copies = checker_.full_copies();
-  outcome_.faults = faults.counts();
   for (const auto& broker : brokers_) {
     outcome_.truncated_records += broker->truncated_records();
   }

@@ -1,17 +1,16 @@
 // ReplicatedCluster: simulates a whole cluster from one seed: controllers,
-// brokers that copy partitions from each other, and producers, consumer
-// groups, transactions or queues.
+// brokers that copy partitions from each other, and the workloads of a
+// ClusterMix.
 //
 // After the setup, a phase with faults checks safety, and a phase without
 // faults checks that all partitions recover and all records have an answer. Run
 // returns the first violation, or an empty string. The same seed gives the same
-// fingerprint.
+// fingerprint. A mixed run may also have a LastingPhase.
 #ifndef BARNABAS_TESTS_SIM_REPLICATED_CLUSTER_H_
 #define BARNABAS_TESTS_SIM_REPLICATED_CLUSTER_H_
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -20,10 +19,12 @@
 
 #include "absl/time/time.h"
 #include "tests/sim/broker_node.h"
+#include "tests/sim/cluster_mix.h"
 #include "tests/sim/controller_checker.h"
 #include "tests/sim/controller_node.h"
 #include "tests/sim/decisions.h"
 #include "tests/sim/group_counts.h"
+#include "tests/sim/health_checker.h"
 #include "tests/sim/produce_history.h"
 #include "tests/sim/queue_counts.h"
 #include "tests/sim/replication_checker.h"
@@ -40,6 +41,7 @@
 namespace barnabas::sim {
 
 class GroupWorkload;
+class LastingPhase;
 class QueueWorkload;
 class TieredWorkload;
 class TransactionWorkload;
@@ -65,7 +67,9 @@ struct ReplicationOutcome : SimReport {
   std::optional<TransactionCounts> transactions;
   std::optional<QueueCounts> queues;
   // The events of runs with tiered topics, by name.
-  std::map<std::string, int64_t> tiered;
+  NamedCounts tiered;
+  // The further events of mixed runs. It is empty for other runs.
+  NamedCounts mixed;
 
   // Adds the counts of another run.
   void Add(const ReplicationOutcome& other);
@@ -78,11 +82,8 @@ struct ReplicationOutcome : SimReport {
 
 class ReplicatedCluster {
  public:
-  enum class Clients { kProducers, kGroups, kTransactions, kQueues };
-
   explicit ReplicatedCluster(const SimOptions& options,
-                             Clients clients = Clients::kProducers,
-                             bool tiered = false);
+                             const ClusterMix& mix = {.producers = true});
   ~ReplicatedCluster();
 
   // Runs about `events` events with faults, then without faults until the
@@ -90,24 +91,56 @@ class ReplicatedCluster {
   ReplicationOutcome Run(int64_t events);
 
  private:
+  using TopicSettings = std::vector<std::pair<std::string, std::string>>;
+
+  static TopicSettings PlainSettings();
+  static TopicSettings CompactedSettings();
+
   void MakeControllers();
   void MakeBrokers();
-  // Waits for the brokers and creates the topics.
+  // Waits for the brokers and submits the settings of the cluster. This method
+  // and those that create topics return false if the cluster does not respond.
   bool SetUp();
-  bool CreateTopics();
+  // Creates the topics and the clients of all workloads.
+  bool MakeWorkloads();
+  bool CreateProducerTopics();
+  // Does nothing if the topic exists.
   bool CreateInternalTopic(const char* name);
   bool CreateTransactionTopics();
   // Creates a topic with one partition, and returns it.
-  std::optional<SimPartition> CreateTopic(
-      const std::string& name,
-      const std::vector<std::pair<std::string, std::string>>& settings,
-      int32_t replicas = 3);
+  std::optional<SimPartition> CreateTopic(const std::string& name,
+                                          const TopicSettings& settings,
+                                          int32_t replicas = 3);
   // Creates the topics, the settings and the queues.
-  bool MakeQueues(const ReplicationFaults::Deps& cluster);
+  bool MakeQueues();
   // Repeats the request until a controller has accepted it.
   bool Submit(const active::AdminRequest& request);
   void MakeProducers();
-  void MakeGroups(const ReplicationFaults::Deps& cluster);
+  void MakeGroups();
+  // The nodes, links and checker, for faults and workloads.
+  ReplicationFaults::Deps Parts();
+  // Like Parts, with the frequency of faults that suits the workloads.
+  ReplicationFaults::Deps ChooseFaults();
+  // The index in `partitions_` of a partition that exists.
+  int64_t IndexOf(const std::string& name) const;
+
+  // The phases of Run.
+  void RunFaults(ReplicationFaults& faults, int64_t events);
+  void Recover(ReplicationFaults& faults);
+  // O7 and H2: a partition that loses all its logs continues at its remote end,
+  // and health reports the loss. Returns the violation.
+  std::string LoseAllReplicas();
+  ReplicationOutcome Finish();
+
+  // These methods are in mixed_run.cc.
+  void StepConditions();
+  void EndConditions();
+  void RunLastingPhase();
+  // H3: all findings end.
+  void CheckHealthSettles();
+  void CountMixedEvents();
+
+  bool IsBroken() const { return !controller_checker_.broken().empty(); }
   int64_t Draw(int64_t end) {
     return static_cast<int64_t>(scheduler_.Draw() % static_cast<uint64_t>(end));
   }
@@ -116,14 +149,14 @@ class ReplicatedCluster {
   void CheckLiveness();
   // W2: every wrong log is repaired.
   void CheckRepaired();
-  // G12: all groups become stable.
-  void CheckGroupsSettle();
+  // Calls `settle` until it names nothing that is missing. After `limit`, its
+  // text is a violation of `invariant`.
+  void CheckSettles(const char* invariant, absl::Duration limit,
+                    const std::function<std::string()>& settle);
   // T6: all transactions end.
   void CheckTransactionsSettle();
   // Q9: all records are finished.
   void CheckQueuesSettle();
-  // O7: uploads, points and sweeps catch up.
-  void CheckStoreSettles();
   bool HasRecovered();
   bool IsInSync(const SimPartition& partition);
   // The leader according to the metadata of a random broker.
@@ -133,7 +166,7 @@ class ReplicatedCluster {
   void NoteChanges(const image::ClusterImage& image);
   std::string Describe();
 
-  const Clients clients_;
+  const ClusterMix mix_;
 
   Decisions decisions_;
   support::SimScheduler scheduler_;
@@ -147,6 +180,8 @@ class ReplicatedCluster {
   std::vector<std::unique_ptr<ControllerNode>> controllers_;
   std::vector<std::unique_ptr<BrokerNode>> brokers_;
   ReplicationChecker checker_;
+  HealthChecker health_{
+      {scheduler_.clock(), &controllers_, &controller_checker_}};
   std::vector<SimPartition> partitions_;
   std::vector<std::unique_ptr<SimProducer>> producers_;
   int32_t metadata_level_ = 0;
@@ -159,34 +194,40 @@ class ReplicatedCluster {
   std::optional<broker::QueueLimits> queue_limits_;
   std::unique_ptr<QueueWorkload> queues_;
   std::unique_ptr<TieredWorkload> tiered_;
+  std::unique_ptr<LastingPhase> lasting_;
   ReplicationOutcome outcome_;
 };
 
 class TransactionCluster : public ReplicatedCluster {
  public:
   explicit TransactionCluster(const SimOptions& options)
-      : ReplicatedCluster(options, Clients::kTransactions) {}
+      : ReplicatedCluster(options, {.transactions = true}) {}
 };
 
 class TieredCluster : public ReplicatedCluster {
  public:
   explicit TieredCluster(const SimOptions& options)
-      : ReplicatedCluster(options,
-                          options.seed % 2 == 0 ? Clients::kTransactions
-                                                : Clients::kProducers,
-                          /*tiered=*/true) {}
+      : ReplicatedCluster(options, {.producers = options.seed % 2 != 0,
+                                    .transactions = options.seed % 2 == 0,
+                                    .tiering = true}) {}
 };
 
 class QueueCluster : public ReplicatedCluster {
  public:
   explicit QueueCluster(const SimOptions& options)
-      : ReplicatedCluster(options, Clients::kQueues) {}
+      : ReplicatedCluster(options, {.queues = true}) {}
 };
 
 class GroupCluster : public ReplicatedCluster {
  public:
   explicit GroupCluster(const SimOptions& options)
-      : ReplicatedCluster(options, Clients::kGroups) {}
+      : ReplicatedCluster(options, {.groups = true}) {}
+};
+
+class MixedCluster : public ReplicatedCluster {
+ public:
+  explicit MixedCluster(const SimOptions& options)
+      : ReplicatedCluster(options, ClusterMix::Draw(options.seed)) {}
 };
 
 }  // namespace barnabas::sim

@@ -316,12 +316,20 @@ void ReplicationChecker::CheckSuccessor(BrokerId successor,
                      end.value(), " of ", leader->facts().log_end.value()));
 }
 
-void ReplicationChecker::OnTask() {
-  ++tasks_;
-  for (const auto& broker : *brokers_) {
-    if (!broker->up()) continue;
-    for (auto& [key, tracked] : partitions_) LookAt(*broker, tracked);
+bool ReplicationChecker::OnTask() {
+  const bool looks_at_all = ++tasks_ % kTasksPerLook == 0;
+  partition_tasks_.resize(brokers_->size());
+  bool looked = false;
+  for (size_t i = 0; i < brokers_->size(); ++i) {
+    BrokerNode& broker = *(*brokers_)[i];
+    if (!broker.up()) continue;
+    const int64_t tasks = broker.partition_tasks();
+    if (std::exchange(partition_tasks_[i], tasks) == tasks && !looks_at_all)
+      continue;
+    looked = true;
+    for (auto& [key, tracked] : partitions_) LookAt(broker, tracked);
   }
+  return looked;
 }
 
 void ReplicationChecker::LookAt(BrokerNode& broker, Tracked& tracked) {

@@ -71,7 +71,8 @@ class ReplicationChecker {
 
   // A controller has committed an entry.
   void OnCommitted(const image::ClusterImage& image);
-  void OnTask();
+  // Returns false if the task cannot have changed a replica.
+  bool OnTask();
   // P9, P10.
   void OnReceipt(const TopicPartition& key, v1::Acks acks, int32_t records,
                  const broker::ProduceReceipt& receipt);
@@ -295,6 +296,8 @@ class ReplicationChecker {
   std::map<TopicPartition, Tracked> partitions_;
   image::ClusterImage image_;
   int64_t tasks_ = 0;
+  // BrokerNode::partition_tasks at the last look, in the order of `brokers_`.
+  std::vector<int64_t> partition_tasks_;
   int64_t elections_ = 0;
   int64_t isr_changes_ = 0;
   int64_t refused_leaders_ = 0;

@@ -28,8 +28,8 @@ ReplicationFaults::ReplicationFaults(
   rates_.controller = some(0.02 * deps.outages);
   rates_.cut = some(0.15 * deps.outages);
   rates_.trim = some(0.04);
-  rates_.compact = some(0.2);
-  rates_.move = some(0.06) + deps.moves;
+  rates_.compact = some(deps.compacts ? 0.2 : 0);
+  rates_.move = (some(0.06) + deps.moves) * deps.move_factor;
   rates_.minimum = some(0.05);
   rates_.all_down = some(0.02 * deps.outages) + deps.all_down;
   if (deps.before_start != nullptr) rates_.all_down += 0.008;
@@ -121,7 +121,7 @@ void ReplicationFaults::OnBroker(BrokerNode& broker) {
   const bool stop = d.Chance(rates_.stop);
   const bool full = d.Chance(rates_.full_disk);
   const int64_t room = d.Draw(0, 4096);
-  if (d.Chance(0.1)) broker.files().plan()->SetCapacity(std::nullopt);
+  if (d.Chance(0.1)) broker.SetFreeBytes(std::nullopt);
   // Clients must not notice this.
   if (d.Chance(rates_.failed_journal) && d.Take("fail the journal", id)) {
     broker.files().plan()->Fail(
@@ -138,7 +138,10 @@ void ReplicationFaults::OnBroker(BrokerNode& broker) {
     ++counts_.clean_stops;
     return broker.BeginStop();
   }
-  if (full && d.Take("fill disk", id, room)) FillDisk(broker, room);
+  if (full && d.Take("fill disk", id, room)) {
+    ++counts_.full_disks;
+    broker.SetFreeBytes(room);
+  }
 }
 
 void ReplicationFaults::OnStoppedBroker(BrokerNode& broker) {
@@ -177,14 +180,6 @@ void ReplicationFaults::OnStoppedBroker(BrokerNode& broker) {
     broker.RemoveLog(partition.key);
   }
   if (d.Take("start", id)) broker.Start();
-}
-
-void ReplicationFaults::FillDisk(BrokerNode& broker, int64_t room) {
-  const auto space = broker.files().SpaceOf("/");
-  if (!space.ok()) return;
-  ++counts_.full_disks;
-  broker.files().plan()->SetCapacity(space->total_bytes - space->free_bytes +
-                                     room);
 }
 
 void ReplicationFaults::OnController(ControllerNode& controller) {
@@ -330,7 +325,8 @@ void ReplicationFaults::Move(const SimPartition& partition, int64_t first) {
   ++counts_.moves;
   v1::ReassignPartitionsRequest request;
   v1::PartitionReassignment* const move = request.add_partitions();
-  move->mutable_topic()->set_name(partition.name);
+  move->mutable_topic()->set_name(
+      deps_.checker->image().FindTopic(partition.key.topic)->name);
   move->set_partition(partition.key.partition.value());
   const size_t count = deps_.brokers->size();
   for (size_t i = 0; i < partition.replicas; ++i) {

@@ -65,6 +65,10 @@ class ReplicationFaults {
     double all_down = 0;
     // The same for the move of a partition.
     double moves = 0;
+    // A factor for the frequency of all moves.
+    double move_factor = 1;
+    // Whether brokers compact their logs.
+    bool compacts = true;
     // The partition with this index often loses its oldest segment.
     std::optional<int64_t> loses_start = std::nullopt;
   };
@@ -109,7 +113,6 @@ class ReplicationFaults {
   void OnLinks();
   void DeposeUnnoticed();
   void OnPartition(const SimPartition& partition);
-  void FillDisk(BrokerNode& broker, int64_t room);
   void Trim(const SimPartition& partition, int64_t part);
   void SetMinimum(const SimPartition& partition, int64_t minimum);
   void Move(const SimPartition& partition, int64_t first);

@@ -45,6 +45,11 @@ class SimQueueWorker {
 
   // The present run, if any, dies with its records. Another one begins.
   virtual void Restart() = 0;
+  // The present run dies, and no other one begins.
+  void Stop() {
+    Restart();
+    ++run_;
+  }
 
  protected:
   using Jobs = std::vector<SimDelivery*>;

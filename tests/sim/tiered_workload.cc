@@ -8,15 +8,15 @@ namespace barnabas::sim {
 
 TieredWorkload::TieredWorkload(const TieredChecker::Deps& deps,
                                Decisions* decisions, uint64_t seed,
-                               bool has_wrong_state)
+                               Faults faults)
     : deps_(deps),
       decisions_(*decisions),
       seed_(seed),
-      moves_clock_(!has_wrong_state && seed % 3 == 0),
-      has_wrong_leader_(!has_wrong_state && !moves_clock_),
+      moves_clock_(faults.wrong_clock && seed % 3 == 0),
+      has_wrong_leader_(faults.wrong_clock && !moves_clock_),
       store_(deps.loop, seed) {
   store_.late_ms_max = 3000;
-  if (seed % 7 != 0) return;
+  if (!faults.claim || seed % 7 != 0) return;
   store_.on_put = [this](const std::string& name) {
     if (!name.starts_with("floors/") || checker_.claimed()) return;
     checker_.CheckStore();
@@ -46,7 +46,7 @@ v1::AlterConfigRequest TieredWorkload::Settings() const {
   const std::pair<const char*, std::string> settings[] = {
       {"remote.storage.enable", "true"},
       {"local.retention.ms",
-       seed_ % 5 == 0 ? "-2" : absl::StrCat(100 + seed_ % 1000)},
+       evicts() ? absl::StrCat(100 + seed_ % 1000) : "-2"},
       {"remote.point.interval.ms", "500"},
       {"remote.restore.window.ms", absl::StrCat(TieredChecker::kWindowMs)}};
   for (const auto& [key, value] : settings) {
@@ -109,6 +109,7 @@ void TieredWorkload::Heal() {
   faults_.Heal();
   store_.away = false;
   store_.fault_percent = 0;
+  for (auto& [broker, route] : routes_) route.set_blocked(false);
   if (deps_.brokers->front()->up())
     deps_.brokers->front()->SetRemoteClockAhead(absl::ZeroDuration());
 }

@@ -13,6 +13,7 @@
 
 #include "barnabas/v1/config_admin.pb.h"
 #include "tests/sim/decisions.h"
+#include "tests/sim/store_route.h"
 #include "tests/sim/tiered_checker.h"
 #include "tests/sim/tiered_faults.h"
 
@@ -20,8 +21,14 @@ namespace barnabas::sim {
 
 class TieredWorkload {
  public:
+  // The faults that the seed may choose, whose effects outlast Heal.
+  struct Faults {
+    bool wrong_clock = false;
+    bool claim = false;
+  };
+
   TieredWorkload(const TieredChecker::Deps& deps, Decisions* decisions,
-                 uint64_t seed, bool has_wrong_state);
+                 uint64_t seed, Faults faults);
 
   // Whether all events have occurred that the runs must cover.
   static bool HasAll(const std::map<std::string, int64_t>& counts);
@@ -43,6 +50,13 @@ class TieredWorkload {
   std::string LoseAllReplicas(
       absl::FunctionRef<void(const v1::ElectLeadersRequest&)> submit_and_wait);
 
+  // The store as one broker reaches it. Heal unblocks all routes.
+  StoreRoute& RouteOf(BrokerId broker) {
+    return routes_.try_emplace(broker, &store_, deps_.loop).first->second;
+  }
+  // Whether the topics have a local retention.
+  bool evicts() const { return seed_ % 5 != 0; }
+
   object::SimStore* store() { return &store_; }
   TieredChecker& checker() { return checker_; }
 
@@ -54,6 +68,7 @@ class TieredWorkload {
   const bool moves_clock_;
   const bool has_wrong_leader_;
   object::SimStore store_;
+  std::map<BrokerId, StoreRoute> routes_;
   TieredChecker checker_{deps_, &store_};
   TieredFaults faults_{&checker_, &store_, &decisions_};
 };

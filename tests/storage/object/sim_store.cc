@@ -16,8 +16,8 @@ void SimStore::Call(const std::function<void()>& change,
                     const std::function<void()>& answer, const Done& fail) {
   loop_->After(absl::Milliseconds(1 + random_() % 50), [=, this] {
     if (away)
-      return fail(
-          MakeError(ErrorCode::kRemoteUnavailable, "the store is away"));
+      return fail(MakeError(ErrorCode::kRemoteUnavailable, "the store is away",
+                            "start the store"));
     if (DrawFault()) {
       loop_->After(absl::Milliseconds(random_() % late_ms_max), change);
       return fail(
