@@ -20,15 +20,15 @@ import insert
 
 _SIMULATORS = {
     'balance': ['balance'],
-    'groups': ['groups'],
+    'groups': ['groups', 'mixed'],
     'journal': ['replication'],
     'mirror': ['mirror'],
-    'queues': ['queues'],
+    'queues': ['queues', 'mixed'],
     'quorum': ['raft', 'controllers'],
     'remote': ['remote'],
-    'replication': ['replication'],
-    'tiered': ['tiered'],
-    'transactions': ['transactions'],
+    'replication': ['replication', 'mixed'],
+    'tiered': ['tiered', 'mixed'],
+    'transactions': ['transactions', 'mixed'],
     'wrong_state': ['replication'],
 }
 _CRASH_PARTS = ['power cuts', 'failed syncs', 'restarts', 'full disks',

@@ -16,6 +16,8 @@ import tomllib
 from harness import rotation
 
 TURNS = 20
+# Mixed runs replace half of the seeds of these simulators.
+SUBSETS_OF_MIXED = {'groups', 'queues', 'replication', 'tiered', 'transactions'}
 # These seeds have found bugs of the product.
 REGRESSIONS = {
     'groups': {4102, 47803},
@@ -50,9 +52,10 @@ def main(campaign, simulator, count):
     if rotation.ALL_CASES:
         os.execv(campaign, [campaign, 'test', simulator, '1', count])
     seeds = range(1, int(count) + 1)
+    turns = 2 * TURNS if simulator in SUBSETS_OF_MIXED else TURNS
     # Odd and even seeds may have different workloads, so they rotate apart.
-    share = [*rotation.share(seeds[::2], TURNS),
-             *rotation.share(seeds[1::2], TURNS)]
+    share = [*rotation.share(seeds[::2], turns),
+             *rotation.share(seeds[1::2], turns)]
     chosen = recorded_seeds(simulator).union(share)
     summaries = {seed: simulate(campaign, simulator, seed)
                  for seed in sorted(chosen)}
