@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "barnabas/v1/cluster_admin.pb.h"
 #include "broker/group/join_rules.h"
+#include "broker/peer/peer_router.h"
 #include "broker/requests/topic_lookup.h"
 #include "metadata/config/effective.h"
 #include "metadata/image/features.h"

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/peer/peer_router.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/record/batch_builder.h"
@@ -10,19 +11,9 @@
 namespace barnabas::broker {
 namespace {
 
-constexpr int64_t kRetryMs = 25;
 constexpr size_t kSavedRowBytes = 512 * 1024;
 
 }  // namespace
-
-absl::Status CoordinatorNotAvailable(const absl::Status& cause) {
-  return WithRetryAfter(
-      MakeError(
-          ErrorCode::kCoordinatorNotAvailable,
-          absl::StrCat("the coordinator is not available: ", cause.message()),
-          HintOf(cause)),
-      kRetryMs);
-}
 
 absl::Status NotApplied(const Partition& partition) {
   return MakeError(

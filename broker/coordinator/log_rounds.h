@@ -35,8 +35,6 @@ namespace barnabas::broker {
 
 // The error while the table of a partition is behind its log.
 absl::Status NotApplied(const Partition& partition);
-// Returns COORDINATOR_NOT_AVAILABLE with the message and hint of `cause`.
-absl::Status CoordinatorNotAvailable(const absl::Status& cause);
 
 class LogRounds : public std::enable_shared_from_this<LogRounds> {
  public:

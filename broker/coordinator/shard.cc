@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "broker/peer/peer_router.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/offsets_topic.h"

@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "absl/strings/str_cat.h"
+#include "broker/peer/peer_router.h"
 #include "broker/requests/topic_lookup.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/partition/clock_watch.h"
 #include "broker/partition/partition.h"
+#include "broker/peer/peer_router.h"
 #include "proto/types/error.h"
 
 namespace barnabas::broker {

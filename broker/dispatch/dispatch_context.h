@@ -20,7 +20,7 @@
 #include "absl/time/time.h"
 #include "barnabas/internal/v1/controller.pb.h"
 #include "barnabas/internal/v1/queue_state.pb.h"
-#include "broker/coordinator/peer_router.h"
+#include "broker/peer/peer_router.h"
 #include "broker/queue/queue_partition.h"
 #include "broker/requests/broker_context.h"
 #include "storage/env/metrics.h"

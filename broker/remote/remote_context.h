@@ -17,8 +17,8 @@
 #include "absl/synchronization/mutex.h"
 #include "barnabas/v1/cluster_admin.pb.h"
 #include "broker/archive/archive.h"
-#include "broker/coordinator/peer_router.h"
 #include "broker/partition/partition_table.h"
+#include "broker/peer/peer_router.h"
 #include "proto/types/split_mix.h"
 #include "storage/remote/uploads.h"
 

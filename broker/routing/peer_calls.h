@@ -12,7 +12,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/coordinator/peer_router.h"
+#include "broker/peer/peer_router.h"
 #include "client/rpc/channel_pool.h"
 
 namespace barnabas::broker {

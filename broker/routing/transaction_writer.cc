@@ -11,11 +11,11 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "broker/coordinator/peer_router.h"
 #include "broker/group/join_rules.h"
 #include "broker/partition/batch_coalescer.h"
 #include "broker/partition/settings_source.h"
 #include "broker/partition/transaction_calls.h"
+#include "broker/peer/peer_router.h"
 #include "broker/requests/produce_intake.h"
 #include "broker/requests/topic_lookup.h"
 #include "broker/routing/group_rights.h"

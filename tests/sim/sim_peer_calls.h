@@ -13,7 +13,7 @@
 #include <memory>
 #include <string>
 
-#include "broker/coordinator/peer_router.h"
+#include "broker/peer/peer_router.h"
 #include "tests/sim/broker_node.h"
 
 namespace barnabas::sim {

@@ -66,11 +66,14 @@ LAYERS = [
     Layer('broker/archive/',
           ('broker/archive/', 'metadata/', 'storage/') + _TYPES + _MESSAGES),
     Layer('broker/remote/',
-          ('broker/remote/', 'broker/archive/', 'broker/coordinator/',
+          ('broker/remote/', 'broker/archive/', 'broker/peer/',
            'broker/partition/', 'metadata/', 'storage/') + _TYPES + _MESSAGES),
+    Layer('broker/peer/',
+          ('broker/peer/', 'broker/partition/', 'broker/transaction/',
+           'metadata/', 'storage/') + _TYPES + _MESSAGES),
     # Queues, without gRPC.
     Layer('broker/dispatch/',
-          ('broker/dispatch/', 'broker/coordinator/', 'broker/group/',
+          ('broker/dispatch/', 'broker/peer/', 'broker/group/',
            'broker/partition/', 'broker/queue/', 'broker/requests/',
            'metadata/', 'storage/') + _TYPES + _MESSAGES),
     # It calls other brokers with gRPC, but serves no call itself.

@@ -242,6 +242,7 @@ BUNDLES = {
             "broker/kafka/api/queue_call.cc",
             "broker/kafka/api/share_fetch.cc",
             "broker/kafka/api/transactions.cc",
+            "broker/peer",
             "broker/relay",
             "broker/remote/bundle_writer.cc",
             "broker/remote/chunk_uploader.cc",

@@ -1,12 +1,12 @@
-#include "broker/coordinator/peer_router.h"
+#include "broker/peer/peer_router.h"
 
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "broker/coordinator/log_rounds.h"
 #include "broker/transaction/client_connections.h"
 #include "proto/types/error.h"
 #include "proto/types/host_port.h"
+#include "proto/types/offsets_topic.h"
 
 namespace barnabas::broker {
 namespace {
@@ -29,6 +29,16 @@ const image::PartitionState* StateOf(const CallTarget& target) {
 }
 
 }  // namespace
+
+absl::Status CoordinatorNotAvailable(const absl::Status& cause) {
+  constexpr int64_t kRetryAfterMs = 25;
+  return WithRetryAfter(
+      MakeError(
+          ErrorCode::kCoordinatorNotAvailable,
+          absl::StrCat("the coordinator is not available: ", cause.message()),
+          HintOf(cause)),
+      kRetryAfterMs);
+}
 
 absl::Status MalformedPeerMessage() {
   return MakeError(ErrorCode::kProtocolError,

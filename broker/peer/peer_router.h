@@ -5,8 +5,8 @@
 // number in SubjectCall, encodes its calls itself, and registers a server.
 //
 // All methods but Call and CallSubject must be called on the loop.
-#ifndef BARNABAS_BROKER_COORDINATOR_PEER_ROUTER_H_
-#define BARNABAS_BROKER_COORDINATOR_PEER_ROUTER_H_
+#ifndef BARNABAS_BROKER_PEER_PEER_ROUTER_H_
+#define BARNABAS_BROKER_PEER_PEER_ROUTER_H_
 
 #include <cstdint>
 #include <functional>
@@ -34,6 +34,8 @@ using SubjectServer =
 
 // The error for a body that cannot be parsed.
 absl::Status MalformedPeerMessage();
+// Returns COORDINATOR_NOT_AVAILABLE with the message and hint of `cause`.
+absl::Status CoordinatorNotAvailable(const absl::Status& cause);
 
 // The connections to other brokers. Its methods and callbacks run on the loop.
 class PeerNetwork {
@@ -132,4 +134,4 @@ class PeerRouter final : public TransactionCalls {
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_BROKER_COORDINATOR_PEER_ROUTER_H_
+#endif  // BARNABAS_BROKER_PEER_PEER_ROUTER_H_
