@@ -24,27 +24,6 @@ absl::Status MarkIfDamaged(const absl::Status& status, int64_t* size) {
   return absl::OkStatus();
 }
 
-struct Steps {
-  size_t count;
-  std::function<void(size_t, const Done&)> step;
-  Done done;
-  size_t next = 0;
-  size_t running = 0;
-  absl::Status status = {};
-};
-
-void BeginStep(const std::shared_ptr<Steps>& steps) {
-  ++steps->running;
-  steps->step(steps->next++, [steps](const absl::Status& status) {
-    CHECK_GT(steps->running, 0) << "each step ends once";
-    --steps->running;
-    steps->status.Update(status);
-    if (steps->status.ok() && steps->next < steps->count)
-      return BeginStep(steps);
-    if (steps->running == 0) steps->done(steps->status);
-  });
-}
-
 remote::BlockCache::Piece PieceOf(const Point& point,
                                   const internal::v1::Piece& piece) {
   return {point.bundles(piece.bundle()).name(),
@@ -63,19 +42,11 @@ remote::BlockCache::Done Copying(const Result<std::string>& done) {
 
 }  // namespace
 
-void RunSteps(size_t count, size_t width,
-              std::function<void(size_t, const Done&)> step, Done done) {
-  if (count == 0) return done(absl::OkStatus());
-  const auto steps =
-      std::make_shared<Steps>(Steps{count, std::move(step), std::move(done)});
-  while (steps->next < std::min(count, width)) BeginStep(steps);
-}
-
 void Archive::Put(const std::string& name, std::string bytes,
                   const Done& done) {
   const object::ByteRange all{0, std::ssize(bytes)};
   const uint32_t crc = record::Crc32c(bytes);
-  const Done end = On(loop_, done);
+  const Done end = env::On(loop_, done);
   store_->Put(name, std::move(bytes), [=, this](const absl::Status& put) {
     if (!put.ok()) return end(put);
     store_->Get(name, all, [=](const object::Download& found) {
@@ -91,13 +62,13 @@ void Archive::Put(const std::string& name, std::string bytes,
 }
 
 void Archive::Mark(const std::string& name, const Done& done) {
-  store_->Put(name, "Barnabas\n", On(loop_, done));
+  store_->Put(name, "Barnabas\n", env::On(loop_, done));
 }
 
 void Archive::Delete(const std::string& name, const Done& done) {
   CHECK(StampOf(name).has_value() && !name.starts_with("claims/"))
       << "O5: the identity and the claims of a store are never deleted";
-  store_->Delete(name, On(loop_, done));
+  store_->Delete(name, env::On(loop_, done));
 }
 
 void Archive::ListFrom(const std::string& folder, const std::string& token,
@@ -110,7 +81,7 @@ void Archive::ListFrom(const std::string& folder, const std::string& token,
                   "give the cluster a prefix of its own"));
   store_->List(
       folder, token,
-      On(loop_, [=, this](const absl::StatusOr<object::Listing>& page) {
+      env::On(loop_, [=, this](const absl::StatusOr<object::Listing>& page) {
         if (!page.ok()) return done(page.status());
         for (const object::ListedObject& each : page->objects) visit(each);
         if (page->next.empty()) return done(absl::OkStatus());
@@ -121,7 +92,7 @@ void Archive::ListFrom(const std::string& folder, const std::string& token,
 void Archive::ReadCatalog(bool whole, const Result<Catalog>& done) {
   static constexpr const char* kFolders[] = {"claims", "floors", "points"};
   const auto catalog = std::make_shared<Catalog>();
-  RunSteps(
+  env::RunSteps(
       whole ? std::size(kFolders) : 1, 1,
       [=, this](size_t i, const Done& end) {
         List(
@@ -137,7 +108,7 @@ void Archive::ReadCatalog(bool whole, const Result<Catalog>& done) {
 void Archive::LoadPoint(const std::string& name,
                         const Result<std::shared_ptr<const Point>>& done) {
   const Result<std::string> parse =
-      On(loop_, [=](const absl::StatusOr<std::string>& bytes) {
+      env::On(loop_, [=](const absl::StatusOr<std::string>& bytes) {
         if (!bytes.ok()) return done(bytes.status());
         const auto point = std::make_shared<Point>();
         if (point->ParseFromString(*bytes) && IsValid(*point))
@@ -159,7 +130,7 @@ void Archive::LoadPoint(const std::string& name,
 void Archive::LoadPiece(const Point& point, const Cut& cut, int index,
                         const Result<std::string>& done) {
   CHECK(index >= 0 && index < cut.pieces_size()) << "the cut has the piece";
-  cache_.Get(PieceOf(point, cut.pieces(index)), Copying(On(loop_, done)));
+  cache_.Get(PieceOf(point, cut.pieces(index)), Copying(env::On(loop_, done)));
   for (int i = index + 1; i < std::min(cut.pieces_size(), index + kPiecesAhead);
        ++i)
     cache_.TryGetAhead(PieceOf(point, cut.pieces(i)), nullptr);
@@ -181,13 +152,14 @@ void Archive::CollectManifest(const remote::Manifest& manifest,
                      pages = manifest.pages](size_t i, const Done& end) {
     reader_.LoadPage(
         key, pages[i].object,
-        On(loop_, [=, name = pages[i].object.NameIn(key)](
-                      const absl::StatusOr<remote::ManifestEntries>& chunks) {
-          if (chunks.ok()) add(*chunks);
-          end(MarkIfDamaged(chunks.status(), &objects->at(name)));
-        }));
+        env::On(loop_,
+                [=, name = pages[i].object.NameIn(key)](
+                    const absl::StatusOr<remote::ManifestEntries>& chunks) {
+                  if (chunks.ok()) add(*chunks);
+                  end(MarkIfDamaged(chunks.status(), &objects->at(name)));
+                }));
   };
-  RunSteps(manifest.pages.size(), 2, load, done);
+  env::RunSteps(manifest.pages.size(), 2, load, done);
 }
 
 void Archive::CollectReadable(const std::shared_ptr<const Point>& point,
@@ -198,21 +170,22 @@ void Archive::CollectReadable(const std::shared_ptr<const Point>& point,
   const auto load = [=, this](size_t i, const Done& end) {
     const Cut& cut = point->partitions(static_cast<int>(i));
     const auto ref = remote::ObjectRef::Decode(cut.remote().manifest());
-    if (!ref.has_value()) return On(loop_, end)(absl::OkStatus());
+    if (!ref.has_value()) return env::On(loop_, end)(absl::OkStatus());
     const std::string name = ref->NameIn(KeyOf(cut));
     (*objects)[name] = ref->size;
     reader_.LoadManifest(
         KeyOf(cut), *ref,
-        On(loop_, [=, this](const absl::StatusOr<remote::Manifest>& manifest) {
-          manifest.ok()
-              ? CollectManifest(*manifest, objects, end)
-              : end(MarkIfDamaged(manifest.status(), &objects->at(name)));
-        }));
+        env::On(
+            loop_, [=, this](const absl::StatusOr<remote::Manifest>& manifest) {
+              manifest.ok()
+                  ? CollectManifest(*manifest, objects, end)
+                  : end(MarkIfDamaged(manifest.status(), &objects->at(name)));
+            }));
   };
-  RunSteps(point->partitions_size(), kManifestsAtOnce, load,
-           [=](const absl::Status& status) {
-             status.ok() ? done(std::move(*objects)) : done(status);
-           });
+  env::RunSteps(point->partitions_size(), kManifestsAtOnce, load,
+                [=](const absl::Status& status) {
+                  status.ok() ? done(std::move(*objects)) : done(status);
+                });
 }
 
 void Archive::Collect(const std::shared_ptr<const Point>& point,

@@ -10,38 +10,21 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "broker/archive/catalog.h"
 #include "broker/archive/cuts.h"
+#include "storage/env/callbacks.h"
 #include "storage/env/event_loop.h"
 #include "storage/object/object_store.h"
 #include "storage/remote/remote_reader.h"
 
 namespace barnabas::archive {
 
-using Done = std::function<void(absl::Status)>;
+using Done = env::StepDone;
 template <typename T>
 using Result = std::function<void(absl::StatusOr<T>)>;
-
-// Returns a callback for any thread that calls `function` on `loop`.
-template <typename Function>
-auto On(const std::shared_ptr<env::EventLoop>& loop, Function function) {
-  return [loop, function = std::move(function)](auto... values) {
-    loop->PostAlways(
-        [function, all = std::tuple(std::move(values)...)]() mutable {
-          std::apply(function, std::move(all));
-        });
-  };
-}
-
-// Calls `step` for the numbers below `count`, for `width` of them at a time.
-// `done` gets the first error when no step runs any more. No step begins after
-// an error. A step must not end within its call.
-void RunSteps(size_t count, size_t width,
-              std::function<void(size_t, const Done&)> step, Done done);
 
 class Archive {
  public:

@@ -11,6 +11,7 @@
 #include "metadata/image/features.h"
 #include "proto/types/offsets_topic.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/callbacks.h"
 
 namespace barnabas::broker {
 namespace {
@@ -208,7 +209,7 @@ void QueueRouter::ListPage(const std::shared_ptr<Listing>& listing) const {
   const image::ClusterImage image = context_.broker().table->image();
   const image::TopicState* const topic = image.FindTopic(kOffsetsTopic);
   if (topic == nullptr) return listing->Succeed();
-  const auto all = std::make_shared<Countdown>([this, listing, image] {
+  const auto all = std::make_shared<env::Countdown>([this, listing, image] {
     v1::ListQueuesResponse& response = listing->response;
     const std::optional<std::string> last =
         std::exchange(listing->complete_to, std::nullopt);

@@ -15,6 +15,7 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/callbacks.h"
 
 namespace barnabas::broker {
 namespace {
@@ -118,7 +119,8 @@ absl::Status DescribeFound(const std::shared_ptr<DescribeCall>& call,
   const int count = call->response.partitions_size();
   const absl::Duration deadline = std::min(
       call->deadline, call->queue->context().Monotonic() + kDescribePatience);
-  const auto all = std::make_shared<Countdown>([call] { call->Succeed(); });
+  const auto all =
+      std::make_shared<env::Countdown>([call] { call->Succeed(); });
   for (int i = 0; i < count; ++i) {
     calls[i].set_describe_records(std::min(call->request.records_max(),
                                            queue::kRecordsPerCallMax / count));
@@ -183,7 +185,8 @@ absl::Status ResetFound(const std::shared_ptr<ResetCall>& call,
                         const CoordinatorAnswer& found) {
   ASSIGN_OR_RETURN(std::vector<QueueLeaderCall> calls,
                    PlanReset(found.value(), call.get()));
-  const auto all = std::make_shared<Countdown>([call] { call->Succeed(); });
+  const auto all =
+      std::make_shared<env::Countdown>([call] { call->Succeed(); });
   for (int i = 0; i < std::ssize(calls); ++i) {
     all->Expect();
     call->queue->CallLeader(
@@ -280,7 +283,7 @@ void CompleteSummary(const image::ClusterImage& image,
 void ForgetProgress(const std::shared_ptr<RoutedQueue>& queue,
                     const RoutedQueue::Topics& topics,
                     std::function<void()> done) {
-  const auto all = std::make_shared<Countdown>(std::move(done));
+  const auto all = std::make_shared<env::Countdown>(std::move(done));
   for (const auto& [leader, partitions] : LeadersOf(ImageOf(*queue), topics)) {
     if (leader == kNoBroker) continue;
     QueueLeaderCall call;

@@ -62,21 +62,6 @@ void CompleteSummary(const image::ClusterImage& image,
 // The error of one item of a response.
 v1::Error ItemError(const absl::Status& error);
 
-// Calls `done` after Arrive was called once, and once more for each Expect.
-class Countdown {
- public:
-  explicit Countdown(std::function<void()> done) : done_(std::move(done)) {}
-
-  void Expect() { ++missing_; }
-  void Arrive() {
-    if (--missing_ == 0) done_();
-  }
-
- private:
-  const std::function<void()> done_;
-  int64_t missing_ = 1;
-};
-
 }  // namespace barnabas::broker
 
 #endif  // BARNABAS_BROKER_DISPATCH_ROUTED_CALLS_H_

@@ -11,6 +11,7 @@
 #include "broker/queue/lease_token.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/callbacks.h"
 
 namespace barnabas::broker {
 namespace {
@@ -189,7 +190,8 @@ void SendSettlements(const std::shared_ptr<SettleCall>& call,
     if (!valid.ok()) *result.mutable_error() = ItemError(valid);
   }
 
-  const auto all = std::make_shared<Countdown>([call] { call->Succeed(); });
+  const auto all =
+      std::make_shared<env::Countdown>([call] { call->Succeed(); });
   for (auto& [partition, part] : parts) {
     if (part.indexes.empty()) continue;
     all->Expect();

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/remote/abandoned_uploads.h"
+#include "storage/env/callbacks.h"
 
 namespace barnabas::broker {
 
@@ -79,7 +80,7 @@ void AbandonedPoints::DeleteUnused(const archive::Done& done) {
   };
   context_->archive().List("bundles", visit, [=](const absl::Status& listed) {
     if (!listed.ok()) return done(listed);
-    archive::RunSteps(unused->size(), kBundlesAtOnce, remove, end);
+    env::RunSteps(unused->size(), kBundlesAtOnce, remove, end);
   });
 }
 

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/callbacks.h"
 
 namespace barnabas::broker {
 namespace {
@@ -64,14 +65,13 @@ void AbandonedUploads::Tick() {
           << "O5: the committed manifest cannot name " << each->names[i];
       context->archive().Delete(each->names[i], done);
     };
-    archive::RunSteps(each->names.size(), each->names.size(), remove,
-                      [each](const absl::Status& status) {
-                        if (!status.ok()) return each->schedule.End(status);
-                        ++each->successes;
-                        each->schedule.End(
-                            status,
-                            absl::Seconds(each->successes == 1 ? 10 : 100));
-                      });
+    env::RunSteps(each->names.size(), each->names.size(), remove,
+                  [each](const absl::Status& status) {
+                    if (!status.ok()) return each->schedule.End(status);
+                    ++each->successes;
+                    each->schedule.End(
+                        status, absl::Seconds(each->successes == 1 ? 10 : 100));
+                  });
   }
 }
 

@@ -14,6 +14,7 @@
 #include "proto/types/error_proto.h"
 #include "proto/types/internal_topics.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/callbacks.h"
 
 namespace barnabas::broker {
 namespace {
@@ -152,7 +153,7 @@ void PointKeeper::Collect(Step step) {
                      done(absl::OkStatus());
                    });
   };
-  archive::RunSteps(
+  env::RunSteps(
       brokers.size(), brokers.size(), ask, [=, this](const absl::Status&) {
         if (!last) {
           attempt_->reported.merge(*found);
@@ -334,10 +335,10 @@ void PointKeeper::UploadBundles() {
           done(absl::OkStatus());
         });
   };
-  archive::RunSteps(attempt_->uploads.size(), attempt_->uploads.size(), upload,
-                    [this](const absl::Status& status) {
-                      status.ok() ? Write() : End(status);
-                    });
+  env::RunSteps(attempt_->uploads.size(), attempt_->uploads.size(), upload,
+                [this](const absl::Status& status) {
+                  status.ok() ? Write() : End(status);
+                });
 }
 
 void PointKeeper::Write() {

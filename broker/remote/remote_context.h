@@ -20,6 +20,7 @@
 #include "broker/partition/partition_table.h"
 #include "broker/peer/peer_router.h"
 #include "proto/types/split_mix.h"
+#include "storage/env/callbacks.h"
 #include "storage/remote/uploads.h"
 
 namespace barnabas::broker {
@@ -91,7 +92,7 @@ class RemoteContext : public RemoteDeps {
   uint64_t Draw() { return SplitMix64(seed += kSplitMixStep); }
   template <typename Function>
   auto On(Function function) const {
-    return archive::On(loop, std::move(function));
+    return env::On(loop, std::move(function));
   }
   void RunOnWorker(env::Task work) const;
 

@@ -8,6 +8,7 @@
 #include "broker/remote/eviction.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/callbacks.h"
 
 namespace barnabas::broker {
 namespace {
@@ -168,7 +169,7 @@ void ReplicaRetention::BeginRemoval(const image::PartitionState& state) {
                      done(answer.status());
                    });
   };
-  archive::RunSteps(
+  env::RunSteps(
       state.isr.size(), state.isr.size(), ask,
       [self, evicted, epoch = state.leader_epoch](const absl::Status& status) {
         status.ok() ? self->ProposeRemoval(epoch, *evicted)

@@ -10,6 +10,7 @@
 #include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/callbacks.h"
 
 namespace barnabas::broker {
 namespace {
@@ -140,8 +141,8 @@ void Sweep::Repair(const archive::Objects& missing,
                      done(absl::OkStatus());
                    });
   };
-  archive::RunSteps(replicas.size(), 1, ask,
-                    [=, this](const absl::Status&) { End(damage); });
+  env::RunSteps(replicas.size(), 1, ask,
+                [=, this](const absl::Status&) { End(damage); });
 }
 
 void Sweep::FindGarbage() {
@@ -222,8 +223,8 @@ void Sweep::Delete() {
                 << "O5: a sweep deletes only garbage, but not " << name;
             context_->archive().Delete(name, done);
           };
-          archive::RunSteps(found_.names_size(), kDeletionsAtOnce, remove,
-                            std::bind_front(&Sweep::End, this));
+          env::RunSteps(found_.names_size(), kDeletionsAtOnce, remove,
+                        std::bind_front(&Sweep::End, this));
         });
       });
 }

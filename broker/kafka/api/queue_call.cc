@@ -10,33 +10,12 @@
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
+#include "storage/env/callbacks.h"
 
 namespace barnabas::broker {
 namespace {
 
 constexpr size_t kOpenQueueStepsMax = 32;
-
-struct QueueSteps {
-  KafkaCallPtr call;
-  size_t count = 0;
-  QueueStep step;
-  std::function<void()> finish;
-  size_t begun = 0;
-  size_t ended = 0;
-};
-
-void ContinueQueueSteps(const std::shared_ptr<QueueSteps>& steps) {
-  if (steps->ended == steps->count) return steps->finish();
-  while (steps->begun < steps->count &&
-         steps->begun - steps->ended < kOpenQueueStepsMax) {
-    steps->step(steps->begun++, [steps] {
-      steps->call->loop().PostAlways([steps] {
-        ++steps->ended;
-        ContinueQueueSteps(steps);
-      });
-    });
-  }
-}
 
 }  // namespace
 
@@ -66,11 +45,17 @@ kafka::Error QueueErrorOf(const KafkaCall& call, const std::string& name,
 
 void RunQueueSteps(const KafkaCallPtr& call, size_t count, QueueStep step,
                    std::function<void()> finish) {
-  call->loop().PostAlways(
-      [steps = std::make_shared<QueueSteps>(
-           QueueSteps{call, count, std::move(step), std::move(finish)})] {
-        ContinueQueueSteps(steps);
+  call->loop().PostAlways([call, count, step = std::move(step),
+                           finish = std::move(finish)] {
+    const auto begin = [call, step](size_t index, const env::StepDone& done) {
+      step(index, [call, done] {
+        call->loop().PostAlways([done] { done(absl::OkStatus()); });
       });
+    };
+    // Each step stores its own error, so the status is always OK.
+    env::RunSteps(count, kOpenQueueStepsMax, begin,
+                  [finish](const absl::Status&) { finish(); });
+  });
 }
 
 }  // namespace barnabas::broker
