@@ -33,7 +33,8 @@
 //             16: automatic moves, pinned partitions and leaving brokers
 //             17: manifests and points in an object store
 //             18: safeguards for the last copy of a record. A copied topic
-//                 stores the epoch of its source, and the missed offsets
+//                 stores the epoch of its source, and the missed offsets.
+//                 Elections keep complete replicas eligible
 //
 // A feature has level 1 until it is raised, and a node that lists no features
 // supports level 1.
