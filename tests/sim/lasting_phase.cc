@@ -514,6 +514,7 @@ LastingPhase::Usage LastingPhase::MeasureUsage() const {
   // heap, so these numbers do not grow there.
   const struct mallinfo2 heap = mallinfo2();
   usage.heap_bytes = static_cast<int64_t>(heap.uordblks + heap.hblkhd);
+  usage.metadata_version = image().version().value();
   return usage;
 }
 
@@ -529,8 +530,10 @@ void LastingPhase::CheckGrowth(const Usage& before, int64_t rounds) {
     check("the disk of broker " + (*deps_.cluster.brokers)[i]->id().ToString(),
           now.disk_bytes[i] - before.disk_bytes[i], (32 + 4 * rounds) * kKiB);
   }
+  // The checkers keep the history of the metadata and of the points.
+  const int64_t entries = now.metadata_version - before.metadata_version;
   check("the heap", now.heap_bytes - before.heap_bytes,
-        (2048 + 512 * rounds) * kKiB);
+        (2048 + 256 * rounds + 80 * entries) * kKiB);
 }
 
 }  // namespace barnabas::sim

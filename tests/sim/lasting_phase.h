@@ -69,6 +69,7 @@ class LastingPhase {
     // The disk of each broker.
     std::vector<int64_t> disk_bytes;
     int64_t heap_bytes = 0;
+    int64_t metadata_version = 0;
   };
   using Attempt = absl::FunctionRef<absl::Status()>;
 
