@@ -486,7 +486,8 @@ void LastingPhase::CheckUncommittedObjects() {
     for (auto each = objects.lower_bound(folder);
          each != objects.end() && each->first.starts_with(folder); ++each) {
       if (archive::StampOf(each->first) >= committed &&
-          !objects_before_.contains(each->first))
+          !objects_before_.contains(each->first) &&
+          !deps_.tiered->faults().IsForged(each->first))
         ++count;
     }
     if (count <= count_max) return;

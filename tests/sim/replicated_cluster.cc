@@ -207,7 +207,8 @@ ReplicatedCluster::ReplicatedCluster(const SimOptions& options,
                                    .dead_max = 2 + Draw(10),
                                    .reasons_max = 2 + Draw(10)},
                      .unfinished_max = 20 + Draw(100),
-                     .idle_max = absl::Milliseconds(200 << Draw(8))};
+                     .idle_max = absl::Milliseconds(200 << Draw(8)),
+                     .unfinished_min = 4};
     if (mix_.tight_queue_limit)
       queue_limits_->unfinished_max = queue_limits_->partition.unfinished_max;
   }

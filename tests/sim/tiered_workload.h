@@ -59,6 +59,7 @@ class TieredWorkload {
 
   object::SimStore* store() { return &store_; }
   TieredChecker& checker() { return checker_; }
+  const TieredFaults& faults() const { return faults_; }
 
  private:
   const TieredChecker::Deps deps_;
