@@ -2,6 +2,7 @@
 
 #include <glog/logging.h>
 
+#include <cstdint>
 #include <optional>
 
 #include "controller/planner/replica_rules.h"
@@ -14,6 +15,21 @@ bool CannotReach(const Liveness& liveness, BrokerId from, BrokerId to) {
   const BrokerLiveness* const life = liveness.Find(from);
   return life != nullptr && life->open &&
          planner::Contains(life->unreachable, to);
+}
+
+// Counts the live replicas that report the leader, but not `successor`. The
+// successor itself is one of them.
+int64_t CountSupporters(const image::ClusterImage& image,
+                        const Liveness& liveness,
+                        const image::PartitionState& state,
+                        BrokerId successor) {
+  int64_t count = 0;
+  for (const BrokerId id : state.replicas) {
+    if (planner::IsLive(image, id) && CannotReach(liveness, id, state.leader) &&
+        !CannotReach(liveness, id, successor))
+      ++count;
+  }
+  return count;
 }
 
 }  // namespace
@@ -75,8 +91,13 @@ std::vector<TopicPartition> UnreachableLeaders::OnHeartbeat(
     const auto report =
         earlier.try_emplace({key, state.leader_epoch}, now).first;
     reported_[follower].insert(*report);
-    if (now - report->second < kReportedMin ||
-        !MayDepose(liveness, key, follower, state.leader, now))
+    if (now - report->second < kReportedMin) continue;
+    // The last replacement may have chosen the broker that is cut off. If the
+    // two report each other, the other replicas decide.
+    if (!MayDepose(liveness, key, follower, state.leader, now) &&
+        (now - deposed_.at(key) < kDeposePeriod ||
+         CountSupporters(image, liveness, state, follower) <
+             settings.MinInSync(key.topic, state)))
       continue;
     deposed_.insert_or_assign(key, now);
     due.push_back(key);

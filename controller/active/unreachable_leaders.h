@@ -9,6 +9,10 @@
 //   is below its minimum already. The leader is then removed, and the
 //   comparison of the logs prefers that follower (log_election.h).
 //
+// Two brokers that report each other do not take turns. A second replacement
+// between them needs enough other replicas that report only the present leader
+// to reach the minimum.
+//
 // The state is not persistent. It has at most one entry for each replica and
 // for each partition.
 #ifndef BARNABAS_CONTROLLER_ACTIVE_UNREACHABLE_LEADERS_H_

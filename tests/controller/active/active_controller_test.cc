@@ -745,5 +745,22 @@ TEST_F(LateReportTest, BrokersWithoutAConnectionDoNotTakeTurns) {
   EXPECT_EQ(Partition("a").leader_epoch, epoch);
 }
 
+TEST_F(LateReportTest, AThirdReplicaDecidesAgainstALeaderThatIsCutOff) {
+  const BrokerId third = Partition("a").replicas[1];
+  // The third replica ceases to be eligible.
+  ASSERT_OK(rig_.Call<internal::v1::AlterPartitionsResponse>(
+      InSync("a", {leader_.value(), follower_.value()})));
+  ASSERT_OK(rig_.Call<internal::v1::AlterPartitionsResponse>(
+      InSync("a", {leader_.value()})));
+  RunSeconds(7, {{follower_, leader_}});
+  ASSERT_EQ(Partition("a").leader, follower_);
+  const LeaderEpoch epoch = Partition("a").leader_epoch;
+  RunSeconds(40,
+             {{follower_, leader_}, {leader_, follower_}, {third, follower_}});
+  EXPECT_EQ(Partition("a").leader, leader_);
+  EXPECT_EQ(Partition("a").leader_epoch, epoch.Next().Next())
+      << "one removal and one election";
+}
+
 }  // namespace
 }  // namespace barnabas::active
