@@ -43,7 +43,7 @@ absl::Status SpareSpace::Fill(env::OpenMode mode) {
 }
 
 void SpareSpace::Keep(int64_t free_bytes) {
-  const bool has_room = free_bytes >= kFreeBytesMin / bytes_ * bytes_;
+  const bool has_room = free_bytes >= kFreeBytesMin / kBytes * bytes_;
   absl::Status status;
   if (has_room) {
     status = Fill(env::OpenMode::kCreate);

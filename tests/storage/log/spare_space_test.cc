@@ -29,6 +29,13 @@ TEST_F(SpareSpaceTest, TheFileHasContentsThatACopyKeeps) {
   EXPECT_EQ(FileSize(), SpareSpace::kBytes);
 }
 
+TEST_F(SpareSpaceTest, ASmallerFileNeedsLessFreeSpace) {
+  SpareSpace spare(&files_, "d", SpareSpace::kBytes / 512);
+  spare.Keep(SpareSpace::kFreeBytesMin / 512);
+  EXPECT_FALSE(spare.full());
+  EXPECT_TRUE(files_.Exists(path_));
+}
+
 TEST_F(SpareSpaceTest, AnEmptyFileIsCompletedAlsoBelowTheReserve) {
   MakeEmptyFile();
   SpareSpace(&files_, "d").Keep(0);
