@@ -1,5 +1,6 @@
 """Commands of an operator that would harm a copy or its source."""
 
+import json
 import unittest
 
 import sources
@@ -30,6 +31,18 @@ class MistakesTest(unittest.TestCase):
         for _ in range(2):
             topic, = self.target.ask('mirror failover old other -y')['topics']
             self.assertEqual('MIRROR_STATE_PROMOTED', topic['copy']['state'])
+
+    def test_a_run_to_the_end_fails_after_an_interrupted_failover(self):
+        self.source.barnabas('topic create halfway -p 1')
+        mirror = self.enterContext(Mirror('half', self.source, self.target))
+        mirror.create('--topics halfway')
+        mirror.call('run', '-e')
+        first_step = json.dumps({'name': 'half', 'topics': [{
+            'topic': 'halfway', 'topicId': mirror.topics()['halfway']['id'],
+            'action': 'MIRROR_ACTION_FAIL_OVER'}]})
+        self.target.ask(f"rpc Mirrors/AlterMirror -d '{first_step}'")
+        self.assertIn('a promotion or failover is unfinished',
+                      mirror.call('run', '-e', fails=True))
 
     def test_a_shorter_retention_does_not_apply_to_a_copy(self):
         self.assertIn('retention is off', self.target.barnabas(

@@ -125,9 +125,13 @@ class MirrorRunner {
         if (stopped_.emplace(topic.id(), topic.copy().state_version()).second)
           host_.Say("warning: " + ProblemText(mirror::StoppedError(topic)));
       if (flags_.ends && complete) return Conclude(described);
-      // No checkpoint completes until the operator decides.
-      if (flags_.ends && caught_up_)
+      // In these states, no checkpoint completes until the operator acts.
+      if (flags_.ends && caught_up_) {
         RETURN_IF_ERROR(mirror::CheckNoStopByRestore(described));
+        for (const auto& topic :
+             mirror::TopicsIn(described, v1::MIRROR_STATE_CLOSING))
+          if (topic.copy().failed_over()) return Conclude(described);
+      }
       if (flags_.ends &&
           (caught_up_ ||
            begun - absl::Nanoseconds(copied_at_ns_.load()) > kLasting)) {
