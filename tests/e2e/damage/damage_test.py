@@ -302,7 +302,8 @@ class DamageTest(unittest.TestCase):
         try:
             self.assertIn('has its first', run(accept, check=False).stderr)
             segment.unlink()
-            run(accept + ' --dry-run')
+            self.assertIn('a mirror of this cluster copies this loss',
+                          run(accept + ' --dry-run -q').stderr)
             self.assertIn('offsets 0 to 299 are given up', run(accept).stdout)
         finally:
             run('barnabas dev resume 102')

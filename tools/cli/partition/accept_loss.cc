@@ -64,6 +64,11 @@ absl::Status RunAcceptLoss(Session& session, const std::string& folder,
   if (!force) RETURN_IF_ERROR(CheckIsOnlyReplica(&files, folder));
   const std::string offsets = absl::StrCat("offsets ", lost.begin.value(),
                                            " to ", lost.end.value() - 1);
+  // Kafka's protocol shows a runner only the new log start.
+  session.WarnDespiteQuiet(
+      "a mirror of this cluster copies this loss as a trim, although it may "
+      "have the last copy; stop its runners before you start the broker, and "
+      "save the records from the copy");
   RETURN_IF_ERROR(session.Confirm(absl::StrCat(
       "give up the ", offsets, ", which must be on no other replica")));
   const bool dry = !session.flags().writes.dry_run.empty();
