@@ -25,6 +25,7 @@
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
 #include "proto/types/name_regex.h"
+#include "proto/types/split_mix.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 
@@ -40,6 +41,16 @@ constexpr int kMissedRangesMax = 10;
 // source may have skipped ids too.
 constexpr int64_t kFailoverSchemaIdMargin = 1'000'000;
 constexpr int64_t kPromotionSchemaIdMargin = 250'000;
+
+// Adds up to half of `margin`. Two clusters that switch to each other in turn
+// would otherwise skip to the same schema id.
+int64_t VaryMargin(int64_t margin, const Uuid& cluster,
+                   const std::string& source_cluster) {
+  uint64_t hash = 0;
+  for (const char each : cluster.ToString() + source_cluster)
+    hash = SplitMix64(hash + static_cast<unsigned char>(each));
+  return margin + static_cast<int64_t>(hash % (margin / 2));
+}
 
 absl::Status CheckMirror(const v1::Mirror& mirror) {
   const std::string& name = mirror.name();
@@ -222,10 +233,12 @@ class MirrorPlan {
     const int64_t next = context_.image.schemas().next_id();
     // An earlier version may have switched a topic without skipping ids.
     if (repeated && next > schema_id_margin_) return;
+    const int64_t margin =
+        VaryMargin(schema_id_margin_, context_.image.cluster_id(),
+                   mirror_->source_cluster_id());
     // Some ids must remain for new schemas.
     records_.emplace_back().mutable_schema()->set_next_id(
-        next +
-        std::clamp<int64_t>((INT32_MAX - next) / 2, 0, schema_id_margin_));
+        next + std::clamp<int64_t>((INT32_MAX - next) / 2, 0, margin));
   }
 
   void SetResult(const std::string& topic, const absl::Status& result) {

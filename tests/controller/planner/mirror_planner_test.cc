@@ -197,8 +197,25 @@ TEST_F(MirrorPlannerTest, TheFirstPromotionAndTheFirstFailoverSkipSchemaIds) {
       ASSERT_EQ(Do(step), "");
     next_ids.push_back(builder_.image().schemas().next_id());
   }
-  EXPECT_EQ(next_ids,
-            (std::vector<int64_t>{250'001, 250'001, 1'250'001, 1'250'001}));
+  EXPECT_GT(next_ids[0], 250'000);
+  EXPECT_LE(next_ids[0], 375'000);
+  EXPECT_EQ(next_ids[1], next_ids[0]);
+  EXPECT_GE(next_ids[2], next_ids[1] + 1'000'000);
+  EXPECT_EQ(next_ids[3], next_ids[2]);
+}
+
+TEST_F(MirrorPlannerTest, FailoversFromDifferentSourcesSkipToDifferentIds) {
+  std::vector<int64_t> next_ids;
+  for (const char* source : {"primary", "standby"}) {
+    builder_ = image::ImageBuilder(image::kMirrorsLevel);
+    builder_.Broker(100);
+    v1::AlterMirrorRequest creation = Creation();
+    creation.mutable_create()->set_source_cluster_id(source);
+    ASSERT_EQ(Submit(creation), "");
+    for (const char* step : {"COPY", "FAIL_OVER"}) ASSERT_EQ(Do(step), "");
+    next_ids.push_back(builder_.image().schemas().next_id());
+  }
+  EXPECT_NE(next_ids[0], next_ids[1]);
 }
 
 TEST_F(MirrorPlannerTest, AnEarlierLevelStoresNoEpochAndNoMissedOffsets) {
