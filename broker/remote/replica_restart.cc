@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "metadata/config/effective.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/file_names.h"
@@ -70,9 +71,12 @@ void ReplicaRestart::Tick(const image::ClusterImage& image) {
       "copy",
       WithContext(unreadable_, "this broker cannot read the evicted records"));
   const image::PartitionState& state = *image.FindPartition(key);
-  if (!MustReadStore(state, context_->self) && state.HasLeader() &&
-      ask_.TryBegin())
-    AskLeader(state, *request);
+  // Below the minimum, producers would wait for the store too (O7).
+  const bool below_minimum =
+      std::ssize(state.isr) <
+      config::MinInSync(partition_->settings().min_insync_replicas, state);
+  if (MustReadStore(state, context_->self) && !below_minimum) return;
+  if (state.HasLeader() && ask_.TryBegin()) AskLeader(state, *request);
 }
 
 // The check of the claim is not enough: it needs no right to read, and also

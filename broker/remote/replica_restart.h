@@ -7,9 +7,10 @@
 //   cannot, and is being repaired       where the leader's disk begins
 //
 // A move therefore makes no record unreadable, and a repair needs no store
-// (O7). If the leader cannot supply the producers for its first records, the
-// repair begins at the next offset for which they are known. It runs on the
-// loop of the context.
+// (O7). A move counts as a repair while its partition is below
+// min.insync.replicas. If the leader cannot supply the producers for its first
+// records, the repair begins at the next offset for which they are known. It
+// runs on the loop of the context.
 #ifndef BARNABAS_BROKER_REMOTE_REPLICA_RESTART_H_
 #define BARNABAS_BROKER_REMOTE_REPLICA_RESTART_H_
 

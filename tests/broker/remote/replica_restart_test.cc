@@ -50,6 +50,25 @@ TEST_F(ReplicaRestartTest, AMoveWaitsUntilItsTargetCanReadEvictedRecords) {
   ExpectInSyncFrom(10);
 }
 
+TEST_F(ReplicaRestartTest, AMoveDoesNotWaitBelowTheMinimumOfInSyncReplicas) {
+  EvictAndUpload();
+  faults_[2].away = true;
+  // The replica on broker 1 moves to broker 2, and broker 3 is down.
+  cluster_.builder().FencedBroker(3);
+  cluster_.Change([](internal::v1::PartitionChangeRecord& change) {
+    change.set_has_replicas(true);
+    for (const int32_t id : {3, 2, 1}) change.add_replicas(id);
+    change.set_has_reassignment(true);
+    change.add_adding(2);
+    change.add_removing(1);
+  });
+  RunSeconds(15);
+  ASSERT_EQ(cluster_.state().isr.size(), 1);
+  cluster_.SetTopic("min.insync.replicas", "2");
+  RunSeconds(15);
+  ExpectInSyncFrom(5);
+}
+
 TEST_F(ReplicaRestartTest, ARepairWithoutTheStoreCopiesTheLeadersDisk) {
   EvictAndUpload();
   faults_[2].hangs = true;
