@@ -51,8 +51,7 @@ void TryCalls(archive::Archive* store, const std::string& name,
               const archive::Done& done) {
   store->Put(name, name, [=](const absl::Status& put) {
     // The write may have succeeded, and only its download failed. The first
-    // error
-    // names the cause.
+    // error names the cause.
     if (!put.ok())
       return store->Delete(name, [=](const absl::Status&) { done(put); });
     const auto listed = std::make_shared<bool>(false);
