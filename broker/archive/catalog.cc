@@ -205,17 +205,17 @@ absl::StatusOr<PointName> Catalog::ChoosePoint(int64_t at_ms,
   }
   if (oldest != nullptr) {
     return MakeError(ErrorCode::kInvalidRequest,
-                     "the oldest point in the store is of " +
+                     "the oldest restore point in the store is from " +
                          absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ",
                                           absl::FromUnixMillis(oldest->time_ms),
                                           absl::UTCTimeZone()),
                      "choose a later time");
   }
   return MakeError(
-      ErrorCode::kInvalidRequest, "the store has no complete point",
-      points.empty() ? "check remote.url; a cluster writes points only while a "
-                       "topic has remote.storage.enable=true"
-                     : "--partial restores a point that lacks records");
+      ErrorCode::kInvalidRequest, "the store has no complete restore point",
+      points.empty() ? "check remote.url; a cluster writes restore points only "
+                       "while a topic has remote.storage.enable=true"
+                     : "--partial restores a backup that lacks records");
 }
 
 }  // namespace barnabas::archive

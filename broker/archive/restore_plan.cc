@@ -87,9 +87,10 @@ absl::StatusOr<image::ClusterImage> PlanRestoredImage(
   next.remote = {};
   for (const Cut& cut : point.partitions()) {
     if (source.FindPartition(KeyOf(cut)) == nullptr)
-      return MakeError(ErrorCode::kCorruptLog,
-                       "the point has a partition that its metadata lacks",
-                       "choose an earlier point");
+      return MakeError(
+          ErrorCode::kCorruptLog,
+          "the restore point has a partition that its metadata lacks",
+          "choose an earlier restore point");
     const auto manifest = remote::ObjectRef::Decode(cut.remote().manifest());
     const bool lost = manifest.has_value() &&
                       inputs.missing.contains(manifest->NameIn(KeyOf(cut)));

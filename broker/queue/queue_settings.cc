@@ -51,8 +51,9 @@ absl::Status CheckDeadLetterTopic(const image::ClusterImage& image,
   if (absl::StrContains(config.cleanup_policy(), "compact")) {
     return MakeError(
         ErrorCode::kInvalidSetting,
-        absl::StrCat("the dead-letter topic ", topic,
-                     " is compacted, so it would refuse or remove letters"),
+        absl::StrCat(
+            "the dead-letter topic ", topic,
+            " is compacted, so it would refuse or remove dead letters"),
         absl::StrCat("`barnabas config set topic/", topic,
                      " cleanup.policy=delete`, or name another topic"));
   }

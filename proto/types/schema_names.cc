@@ -58,8 +58,7 @@ absl::StatusOr<v1::SchemaType> TypeNamed(const std::string& name) {
 }
 
 absl::StatusOr<v1::CompatibilityLevel> LevelNamed(const std::string& name) {
-  return ValueNamed(name, v1::CompatibilityLevel_MAX,
-                    "a level of compatibility");
+  return ValueNamed(name, v1::CompatibilityLevel_MAX, "a compatibility level");
 }
 
 absl::StatusOr<v1::SchemaMode> ModeNamed(const std::string& name) {

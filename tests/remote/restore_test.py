@@ -337,11 +337,12 @@ class RestoreTest(unittest.TestCase):
         old.await_point()
         self.assertIn('already has the data', old.restore(check=False).stderr)
         drill = self.empty_nodes(brokers=1)
-        self.assertIn('the oldest point',
+        self.assertIn('the oldest restore point',
                       drill.restore('--at -1h', check=False).stderr)
         newest = max(each for each in self.store.names() if 'points/' in each)
         self.store.put(newest, self.store.get(newest)[::-1])
-        self.assertIn('damaged point', drill.restore('--dry-run').stderr)
+        self.assertIn('damaged restore point',
+                      drill.restore('--dry-run').stderr)
         names = self.store.names()
         self.assertRegex(drill.restore(f'--at {at} --dry-run').stdout,
                          r'cache +1 +NONE.*\nnotes +1 +ALL')

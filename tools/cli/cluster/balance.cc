@@ -167,11 +167,11 @@ Command ClusterBalance() {
       "This command changes nothing. The cluster setting balance.mode decides\n"
       "which moves begin: off, repair or full.\n"
       "Example: barnabas cluster balance --wait --timeout 1h";
-  command.flags = {{.names = "--wait",
-                    .help =
-                        "Wait until no move runs or waits; exit code 7 "
-                        "after --timeout, or if a repair is blocked or off.",
-                    .set = SetSwitch(wait.get())}};
+  command.flags = {
+      {.names = "--wait",
+       .help = "Wait until no move is running or waiting. The exit code is 7 "
+               "after --timeout, or if a repair is blocked or turned off.",
+       .set = SetSwitch(wait.get())}};
   command.run = [wait](Session& session) { return RunBalance(session, *wait); };
   return command;
 }

@@ -129,18 +129,24 @@ Command MirrorBackCommand() {
   auto flags = std::make_shared<MirrorBackFlags>();
   return {
       .name = "back",
-      .summary = "Write what is new since the promotion to the source",
+      .summary = "Fail back to the source, with the records written here",
       .details =
           "Example: barnabas mirror back old --dry-run\n"
-          "Stop the applications on both sides first. It lifts the fence,\n"
-          "produces the committed records, and commits the groups' offsets.\n"
-          "Records keep their offsets up to a partition's first gap, such as\n"
-          "the end of a transaction. After an interruption, repeat it: the\n"
-          "source's group mirror.NAME.back has its position.",
+          "Stop the applications on both sides first. The command allows "
+          "writes\n"
+          "at the source again, produces the committed records there, and "
+          "commits\n"
+          "the groups' offsets. Records keep their offsets up to the first gap "
+          "in\n"
+          "a partition, such as the end of a transaction. If the failback is\n"
+          "interrupted, repeat the command. It stores its progress in the "
+          "group\n"
+          "mirror.NAME.back at the source.",
       .flags = FlagsOfSource(&flags->source),
       .arguments = {MirrorArgument(&flags->source),
                     {.name = "TOPIC",
-                     .help = "only these topics, instead of all promoted ones",
+                     .help =
+                         "Only these topics, instead of all promoted topics.",
                      .min = 0,
                      .max = -1,
                      .set = AddText(&flags->topics),

@@ -181,7 +181,7 @@ Setter AddAcceptedKinds(std::set<std::string>* accepted) {
     for (const std::string& kind : kinds) {
       if (kind != "all" && !absl::c_linear_search(kMirrorFindingKinds, kind)) {
         return UsageError(
-            "\"" + kind + "\" is no kind of finding",
+            "\"" + kind + "\" is not a kind of finding",
             "use all, or some of " + absl::StrJoin(kMirrorFindingKinds, ", "));
       }
       accepted->insert(kind);
@@ -199,8 +199,10 @@ Command MirrorCheckCommand() {
       .summary = "Show what a mirror would copy, and what would stay behind",
       .details =
           "Example: barnabas mirror check --source kafka:9092\n"
-          "It changes nothing. `mirror create` needs --accept for the kind of\n"
-          "each FINDING. A NOTE only informs. Both leave the exit code at 0.",
+          "The command changes nothing. `mirror create` refuses a FINDING "
+          "unless\n"
+          "you name its kind with --accept. A NOTE is only for information.\n"
+          "Neither of them makes this command fail.",
       .flags = FlagsOfCheck(flags.get()),
       .run = [flags](Session& session) {
         return RunMirrorCheck(session, *flags);
@@ -215,8 +217,11 @@ Command MirrorCreateCommand() {
       .details =
           "Example: barnabas mirror create old --source kafka:9092 --accept "
           "passwords\n"
-          "It ends with exit 7 if `mirror check` has a finding that is not\n"
-          "accepted. `mirror run` then creates the topics and copies them.",
+          "The exit code is 7 if `mirror check` has a finding that you have "
+          "not\n"
+          "accepted. Once the mirror exists, `mirror run` creates the topics "
+          "and\n"
+          "copies them.",
       .flags = FlagsOfCheck(flags.get()),
       .arguments = {MirrorArgument(&flags->source)},
       .run = [flags](

@@ -233,15 +233,17 @@ Command MirrorCommands() {
                      .summary = "List the mirrors with their lag",
                      .details = "Example: barnabas mirror list",
                      .run = ListMirrors};
-  const Command describe{.name = "describe",
-                         .summary = "Show the topics and runners of a mirror",
-                         .details =
-                             "The copy has all that the source had LAG "
-                             "ago.\nExample: barnabas mirror describe old",
-                         .arguments = {MirrorArgument(&flags->source)},
-                         .run = [flags](Session& session) {
-                           return DescribeMirror(session, flags->source.name);
-                         }};
+  const Command describe{
+      .name = "describe",
+      .summary = "Show the topics and runners of a mirror",
+      .details =
+          "LAG is a time. The copy has every record that the source had that\n"
+          "long ago.\n"
+          "Example: barnabas mirror describe old",
+      .arguments = {MirrorArgument(&flags->source)},
+      .run = [flags](Session& session) {
+        return DescribeMirror(session, flags->source.name);
+      }};
   const Command remove{.name = "delete",
                        .summary = "Delete a mirror whose topics are promoted",
                        .details = "Example: barnabas mirror delete old",
@@ -275,7 +277,7 @@ Command MirrorCommands() {
 
   return {
       .name = "mirror",
-      .summary = "Copy Kafka or another cluster, with equal offsets",
+      .summary = "Copy Kafka or another cluster, keeping the offsets",
       .details =
           "A move takes five commands: check, create, run, verify and promote.",
       .children = {MirrorCheckCommand(), MirrorCreateCommand(),

@@ -121,8 +121,8 @@ std::vector<Flag> FlagsOfMirror(v1::Mirror* mirror) {
            }},
       {.names = "--local-principal",
        .value = "PRINCIPAL",
-       .help =
-           "With --access: it keeps its ACLs and quotas here. May be repeated.",
+       .help = "With --access, this principal keeps its ACLs and quotas in "
+               "this cluster. May be repeated.",
        .set = [mirror](const std::string& text) {
          if (text.find(':') == text.npos || !IsUtf8(text))
            return UsageError("\"" + ToUtf8(text) + "\" is not a principal",

@@ -125,7 +125,7 @@ class FindingList {
         Find("rights", "this login needs READ on topics of the source",
              name.topic);
       } else {
-        Find("records", "the copy cannot pass what is unreadable",
+        Find("records", "the mirror cannot copy past unreadable records",
              absl::StrCat(name.ToString(), " (", why.message(), ")"));
       }
     }

@@ -201,8 +201,8 @@ absl::Status FailOverTopics(Session& session, const SwitchFlags& flags) {
   ASSIGN_OR_RETURN(mirror::CopiedTopics topics, UnpromotedTopics(open, flags));
   if (!topics.empty()) {
     session.PrintLine(
-        "The copy lacks the records of the time in the column LAG, and its "
-        "newest transactions may be partial.");
+        "The column LAG shows how far the copy is behind. It lacks the records "
+        "of that period, and its newest transactions may be partial.");
     RETURN_IF_ERROR(ConfirmSwitch(
         session, topics,
         "Fail over " + SwitchedText(topics) + "? This cannot be undone."));
@@ -408,13 +408,13 @@ Command MirrorFailoverCommand() {
   failover.details =
       "Records that were not copied yet are missing.\nExample: barnabas mirror "
       "failover primary --skip 1000000";
-  failover.flags = {
-      {.names = "--skip",
-       .value = "N",
-       .help = "Leave N offsets unused in each partition, so that checkpoints "
-               "beyond the copy's end skip no new record.",
-       .set = SetInteger(&flags->skip, 0, 1'000'000'000)},
-      WaitMaxFlag(flags.get())};
+  failover.flags = {{.names = "--skip",
+                     .value = "N",
+                     .help = "Leave N offsets unused in each partition, so "
+                             "that an application whose checkpoint is beyond "
+                             "the end of the copy does not skip new records.",
+                     .set = SetInteger(&flags->skip, 0, 1'000'000'000)},
+                    WaitMaxFlag(flags.get())};
   return failover;
 }
 

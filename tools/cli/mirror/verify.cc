@@ -481,10 +481,12 @@ Command MirrorVerifyCommand() {
               "the\n"
               "end of the copy, and in compacted topics the last value of each "
               "key.\n"
-              "Settings, group offsets, ACLs and quotas follow. It changes "
-              "nothing,\n"
-              "and clients and runners may continue.\n"
-              "DIFFERS gives exit 7. BEHIND and NOTE are no differences.",
+              "It also compares settings, group offsets, ACLs and quotas. It "
+              "changes\n"
+              "nothing, so clients and runners may keep running.\n"
+              "The exit code is 7 if a result is DIFFERS. BEHIND and NOTE do "
+              "not count\n"
+              "as differences.",
           .flags = FlagsOfSource(&flags->source),
           .arguments = {MirrorArgument(&flags->source),
                         {.name = "TOPIC",

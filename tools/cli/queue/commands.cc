@@ -65,8 +65,9 @@ Command QueueCommands() {
                 .aliases = {"queues"},
                 .summary = "Share records among workers, with retries"};
   queue.details =
-      "Any number of workers share the topics of a queue, and settle records\n"
-      "one by one. A record that fails too often becomes a dead letter.\n"
+      "Any number of workers share the topics of a queue, and acknowledge\n"
+      "each record separately. A record that fails too often becomes a dead\n"
+      "letter.\n"
       "  barnabas queue create emails --topic signups\n"
       "  barnabas queue work emails -j 8 -- ./send-mail\n"
       "  barnabas queue dead emails\n"

@@ -224,33 +224,32 @@ Command QueueDescribe() {
                   .aliases = {"info"},
                   .summary = "Show the progress and the settings of a queue"};
   command.details =
-      "Shows all sections but the records, unless flags select some. It "
-      "always\n"
-      "says why a partition cannot deliver.\n"
+      "Without flags, the command shows every section except the records.\n"
+      "If a partition cannot deliver records, it always says why.\n"
       "  BACKLOG        records that wait for a worker\n"
-      "  DELAYED        released records that are not due yet\n"
+      "  DELAYED        released records that wait for their retry\n"
       "  DEAD           records whose dead letter is not written yet\n"
-      "  DEAD-LETTERS   all records that were given up so far\n"
+      "  DEAD-LETTERS   all records that the queue has stopped retrying\n"
       "  REMOVED        records that retention deleted before they finished\n"
       "  OLDEST         the age of the first record that is not finished\n"
       "Example: barnabas queue describe emails --records 20 --watch";
-  command.flags = {
-      {.names = "-s,--summary",
-       .help = "The totals of all partitions.",
-       .set = SetSwitch(&flags->summary)},
-      {.names = "-p,--partitions",
-       .help = "The progress in each partition.",
-       .set = SetSwitch(&flags->partitions)},
-      {.names = "--records",
-       .value = "N",
-       .help = "In each partition, N records that are read but unfinished.",
-       .set = SetInteger(&flags->records, 1, kListedRecordsMax)},
-      {.names = "-m,--members",
-       .help = "Kafka's share consumers.",
-       .set = SetSwitch(&flags->members)},
-      {.names = "-c,--settings",
-       .help = "The effective settings.",
-       .set = SetSwitch(&flags->settings)}};
+  command.flags = {{.names = "-s,--summary",
+                    .help = "The totals of all partitions.",
+                    .set = SetSwitch(&flags->summary)},
+                   {.names = "-p,--partitions",
+                    .help = "The progress in each partition.",
+                    .set = SetSwitch(&flags->partitions)},
+                   {.names = "--records",
+                    .value = "N",
+                    .help = "Up to N unfinished records of each partition, "
+                            "among those that the queue has read.",
+                    .set = SetInteger(&flags->records, 1, kListedRecordsMax)},
+                   {.names = "-m,--members",
+                    .help = "Kafka's share consumers.",
+                    .set = SetSwitch(&flags->members)},
+                   {.names = "-c,--settings",
+                    .help = "The effective settings.",
+                    .set = SetSwitch(&flags->settings)}};
   command.arguments = {QueueArgument(&flags->queue)};
   command.run = [flags](Session& session) {
     return DescribeQueue(session, *flags);

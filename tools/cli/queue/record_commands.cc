@@ -350,9 +350,10 @@ Command QueueReceive() {
       .columns = ColumnNames(EmptyDeliveryTable()),
       .instead_of_dry_run = "barnabas queue describe QUEUE --records 10"};
   command.details =
-      "Makes one call, which returns records of one partition or none. Pass\n"
-      "the tokens to `queue settle`, or the records return when their leases\n"
-      "expire. -o json has the whole records, and -o name only the tokens.\n"
+      "The command makes one call, which returns records from at most one\n"
+      "partition. Acknowledge them by giving their tokens to `queue settle`.\n"
+      "Otherwise, they are delivered again when their leases expire.\n"
+      "-o json prints the whole records, and -o name prints only the tokens.\n"
       "Example: barnabas queue receive emails -n 10 --lease 5m -o jsonl";
   command.flags = {
       {.names = "-n,--count",
@@ -376,14 +377,15 @@ Command QueueReceive() {
 
 Command QueueSettle() {
   auto flags = std::make_shared<SettleFlags>();
-  Command command{.name = "settle",
-                  .summary = "Report the result of received records"};
+  Command command{
+      .name = "settle",
+      .summary = "Acknowledge received records, or extend their leases"};
   command.writes = Writes{.columns = OutcomeColumns()};
   command.details =
       "  accept    the work is done\n"
-      "  release   the work has failed; the record is delivered again\n"
+      "  release   the work has failed; the record is retried\n"
       "  reject    the work can never succeed; write a dead letter\n"
-      "  extend    the work continues; the lease begins again\n"
+      "  extend    the work continues; the lease is renewed\n"
       "  return    the work has not begun; the delivery does not count\n"
       "Example: barnabas queue settle emails release TOKEN --delay 1m";
   command.flags = {
@@ -398,7 +400,7 @@ Command QueueSettle() {
        .may_be_empty = true},
       {.names = "--lease",
        .value = "TIME",
-       .help = "For extend: the new length; default: that of the queue.",
+       .help = "For extend: the new length; default: the queue's lease.",
        .set = SetQueueTime(&flags->lease, client::kQueueLeaseMin)}};
   command.arguments = {QueueArgument(&flags->queue),
                        {.name = "ACTION",
@@ -416,20 +418,21 @@ Command QueueSettle() {
 
 Command QueueDead() {
   auto flags = std::make_shared<DeadFlags>();
-  Command command{.name = "dead",
-                  .summary = "List the dead letters of a queue with causes"};
+  Command command{
+      .name = "dead",
+      .summary = "List the dead letters of a queue and their causes"};
   command.details =
-      "Lists the letters that the next redrive would handle. TOPIC, PARTITION\n"
-      "and OFFSET are those of the original record. -o wide and -o json also\n"
-      "show its content.\n"
+      "Lists the dead letters that the next redrive would handle. TOPIC,\n"
+      "PARTITION and OFFSET refer to the original record. -o wide and -o json\n"
+      "also show its content.\n"
       "Example: barnabas queue dead emails --filter CAUSE=rejected";
   command.flags = {
       {.names = "-n,--count",
        .value = "N",
-       .help = "Read at most N letters, oldest first; default 100.",
+       .help = "Read at most N dead letters, oldest first; default 100.",
        .set = SetInteger(&flags->count, 1, kListedLettersMax)},
       {.names = "-a,--all",
-       .help = "Also the letters that a redrive has passed.",
+       .help = "Also list the dead letters that a redrive has already handled.",
        .set = SetSwitch(&flags->all)}};
   command.arguments = {QueueArgument(&flags->queue)};
   command.run = [flags](Session& session) {
@@ -441,23 +444,24 @@ Command QueueDead() {
 Command QueueRedrive() {
   auto options = std::make_shared<RedriveOptions>();
   Command command{.name = "redrive",
-                  .summary = "Give the dead letters back to the workers"};
+                  .summary = "Retry the records that became dead letters"};
   command.writes =
       Writes{.dry_run = true, .columns = ColumnNames(RedriveTable("", {}))};
   command.details =
-      "The original records become unfinished again, with all their "
-      "deliveries.\n"
-      "Other readers of the topics see nothing new. The group QUEUE.redrive\n"
-      "stores which letters are done, so the next redrive continues there.\n"
-      "It stops at a letter whose record the log no longer has.\n"
+      "The queue delivers the original records again, and resets their\n"
+      "delivery counts. Other readers of the topics see nothing new.\n"
+      "The group QUEUE.redrive stores the progress, so the next redrive\n"
+      "continues where this one ended. By default, a redrive stops at a dead\n"
+      "letter whose original record is no longer in its topic.\n"
       "Example: barnabas queue redrive emails --dry-run";
   command.flags = {
       {.names = "--republish",
-       .help = "If a record is gone, append its copy to the topic, where all "
-               "readers get it.",
+       .help = "If the original record was deleted, append the copy from its "
+               "dead letter to the topic, where all readers get it.",
        .set = SetSwitch(&options->republish)},
       {.names = "--skip",
-       .help = "Pass the letters that are neither requeued nor republished.",
+       .help =
+           "Skip the dead letters that are neither requeued nor republished.",
        .set = SetSwitch(&options->skip)}};
   command.arguments = {QueueArgument(&options->queue)};
   command.run = [options](Session& session) {

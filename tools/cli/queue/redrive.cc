@@ -37,7 +37,7 @@ constexpr size_t kLettersPerStep = 1000;
 constexpr size_t kPlannedRecordsMax = 1'000'000;
 constexpr absl::Duration kLetterPollTime = absl::Milliseconds(200);
 constexpr char kSkipHint[] =
-    "to pass such letters: barnabas queue redrive QUEUE --skip";
+    "to skip such dead letters: barnabas queue redrive QUEUE --skip";
 
 class RedriveRun {
  public:
@@ -192,8 +192,8 @@ class RedriveRun {
       if (CodeOf(read.status()) == ErrorCode::kUnknownTopic) {
         return SkipOrStop(
             std::string(read.status().message()),
-            "create the topic again, and run barnabas queue "
-            "redrive QUEUE --republish; --skip passes the letter");
+            "create the topic again, and run barnabas queue redrive QUEUE "
+            "--republish; --skip skips the dead letter");
       }
       ASSIGN_OR_RETURN(extents_[origin.topic], std::move(read));
     }
@@ -217,14 +217,15 @@ class RedriveRun {
         PartitionLabel({std::string(letter.topic), letter.partition}),
         " no longer has the record ", letter.offset);
     if (letter.omitted.has_value()) {
-      return SkipOrStop(absl::StrCat(gone, ", and the letter has no copy (",
-                                     std::string(*letter.omitted), ")"),
-                        kSkipHint);
+      return SkipOrStop(
+          absl::StrCat(gone, ", and the dead letter has no copy (",
+                       std::string(*letter.omitted), ")"),
+          kSkipHint);
     }
     if (options_.republish) return Step{Step::Kind::kRepublish, letter};
     return SkipOrStop(gone,
                       "barnabas queue redrive QUEUE --republish appends the "
-                      "copy to the topic, and --skip passes it");
+                      "copy to the topic, and --skip skips the dead letter");
   }
 
   absl::StatusOr<Step> SkipOrStop(const std::string& why,

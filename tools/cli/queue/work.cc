@@ -307,22 +307,24 @@ Command QueueWork() {
   command.writes =
       Writes{.instead_of_dry_run = "barnabas queue describe QUEUE"};
   command.details =
-      "The value is on standard input, and never passes through a shell. The\n"
-      "lease is extended while the command runs. Its exit code decides:\n"
+      "The command gets the record's value on standard input, never through a\n"
+      "shell. The lease is extended while the command runs. The command's "
+      "exit\n"
+      "code decides how the record is acknowledged:\n"
       "  0       accept: the work is done\n"
       "  65      reject: the record becomes a dead letter\n"
-      "  other   release: the record is delivered again; also after a signal\n"
+      "  other   release: the record is retried, as it is after a signal\n"
       "The last line of standard error is the reason in the dead letter.\n"
-      "These variables, each with the prefix BARNABAS_JOB_, have the rest:\n"
+      "The command also gets these variables, with the prefix BARNABAS_JOB_:\n"
       "  QUEUE, TOPIC, PARTITION, OFFSET, TIMESTAMP_MS, DELIVERY_COUNT\n"
       "  KEY, KEY_BASE64   only if the record has a key\n"
       "  HEADERS           as JSON\n"
       "  TOMBSTONE         1 if the record has no value\n"
-      "  OMITTED           those left out for a NUL byte or more than 16 KiB\n"
-      "After SIGINT or SIGTERM, no further command begins, and the exit code "
-      "is\n"
-      "0. If the command cannot be started, its record is returned without\n"
-      "counting the delivery, and the exit code is 126 or 127.\n"
+      "  OMITTED           variables left out for a NUL byte or over 16 KiB\n"
+      "After SIGINT or SIGTERM, the worker starts no further command, and its\n"
+      "exit code is 0. If the command cannot be started, its record is\n"
+      "returned without counting the delivery, and the exit code is 126 or "
+      "127.\n"
       "Example: barnabas queue work emails -j 8 -- ./send-mail";
   command.flags = {
       {.names = "-j,--jobs",
@@ -338,14 +340,16 @@ Command QueueWork() {
        .set = SetDuration(&flags->time_limit)},
       {.names = "--grace",
        .value = "TIME",
-       .help = "The same limit from SIGINT or SIGTERM on; default 20s.",
+       .help = "How long running commands may continue after SIGINT or "
+               "SIGTERM; default 20s.",
        .set = SetDuration(&flags->grace)},
       {.names = "--lease",
        .value = "TIME",
-       .help = "When records return after a crash; default: as in the queue.",
+       .help = "How soon records are delivered again if this worker crashes; "
+               "default: the queue's lease.",
        .set = SetQueueTime(&flags->lease, client::kQueueLeaseMin)},
       {.names = "--no-isolation",
-       .help = "Do not run the last delivery of a record alone.",
+       .help = "Let other jobs run during a record's last attempt.",
        .set = SetSwitch(&flags->no_isolation)},
       {.names = "--name",
        .value = "TEXT",

@@ -84,27 +84,33 @@ void AddSettingFlags(Definition* flags, std::vector<Flag>* table) {
        .set = text("queue.order")},
       {.names = "--deliveries",
        .value = "N",
-       .help = "Deliveries before a record becomes a dead letter; at first 5.",
+       .help = "How many times a record is delivered before it becomes a dead "
+               "letter. The default for a new queue is 5.",
        .set = text("share.delivery.count.limit")},
       {.names = "--lease",
        .value = "TIME",
-       .help = "When the record of a silent worker returns; at first 30s.",
+       .help = "How long a worker may hold a record without acknowledging it "
+               "or extending the lease. The default for a new queue is 30s.",
        .set = time("share.record.lock.duration.ms", client::kQueueLeaseMin)},
       {.names = "--backoff",
        .value = "TIME",
-       .help = "Delay of the first retry, which then doubles; at first 1s.",
+       .help = "The delay before the first retry, which doubles with each "
+               "further retry. The default for a new queue is 1s.",
        .set = time(kBackoffKey, absl::ZeroDuration())},
       {.names = "--backoff-max",
        .value = "TIME",
-       .help = "Longest delay of a retry; at first 10m.",
+       .help = "The longest delay before a retry. The default for a new queue "
+               "is 10m.",
        .set = time(kBackoffMaxKey, absl::ZeroDuration())},
       {.names = "--dead-letter-topic",
        .value = "TOPIC",
-       .help = "It is created if it does not exist; at first dlq.QUEUE.",
+       .help = "The topic for dead letters, which is created if it does not "
+               "exist. The default for a new queue is dlq.QUEUE.",
        .set = text(kDeadLetterKey),
        .completes = CompletionKind::kTopic},
       {.names = "--no-dead-letter-topic",
-       .help = "Only count the records that are given up.",
+       .help = "Write no dead letters, and only count the records that the "
+               "queue stops retrying.",
        .set =
            [flags](const std::string&) {
              return flags->Set(kDeadLetterKey, "");
@@ -247,7 +253,7 @@ absl::StatusOr<v1::CreateQueueResponse> CreateNewQueue(
   if (!passed.ok()) {
     session.WarnDespiteQuiet(Visible(absl::StrCat(
         "a redrive may take earlier records of ", topic,
-        " for letters of this queue, because the group ",
+        " for dead letters of this queue, because the group ",
         RedriveGroupOf(flags.queue), " was not set to their end: ",
         passed.message(), "; run: barnabas group seek QUEUE.redrive --topics ",
         topic, " --to end")));
@@ -502,10 +508,10 @@ Command QueueCreate() {
                     .hidden_names = "--topics",
                     .completes = CompletionKind::kTopic}};
   AddSettingFlags(flags.get(), &command.flags);
-  command.arguments = {
-      {.name = "QUEUE",
-       .help = "A name that no group has, not ending in .redrive.",
-       .set = SetName(&flags->queue)}};
+  command.arguments = {{.name = "QUEUE",
+                        .help = "The name of the queue. It must not be the "
+                                "name of a group, or end in .redrive.",
+                        .set = SetName(&flags->queue)}};
   command.run = [flags](Session& session) {
     return WithCreationHint(CreateQueue(session, *flags));
   };
@@ -546,9 +552,8 @@ Command QueueReset() {
   command.writes =
       Writes{.dry_run = true, .columns = ColumnNames(ResetTable({}))};
   command.details =
-      "All earlier records count as finished, and all later ones are "
-      "delivered\n"
-      "again. It ends all leases.\n"
+      "Records before the new position count as finished, and the others are\n"
+      "delivered again. A reset ends all leases. --to takes one of these:\n"
       "  start        the oldest record\n"
       "  end          after the newest record, which empties the queue\n"
       "  N            this offset\n"

@@ -143,7 +143,7 @@ absl::Status StoreRestore::Choose(archive::Catalog catalog, int64_t at_ms) {
             &archive::Archive::LoadPoint, inputs_.source);
     if (CodeOf(loaded.status()) == ErrorCode::kCorruptRecord) {
       // A failed upload leaves such a point behind.
-      session_.WarnDespiteQuiet("skipping the damaged point of " +
+      session_.WarnDespiteQuiet("skipping the damaged restore point of " +
                                 TimeText(name_.time_ms));
       std::erase_if(catalog.points, [this](const auto& each) {
         return each.ToString() == inputs_.source;
@@ -169,17 +169,18 @@ absl::Status StoreRestore::Choose(archive::Catalog catalog, int64_t at_ms) {
   if (verified.missing.empty()) return absl::OkStatus();
   const std::string lack = absl::StrCat(
       "the store lacks ", verified.missing.size(), " of the ", verified.objects,
-      " objects of the point of ", TimeText(name_.time_ms), ", such as ",
-      verified.missing.begin()->first);
+      " objects of the restore point of ", TimeText(name_.time_ms),
+      ", such as ", verified.missing.begin()->first);
   const bool only_chunks = std::none_of(
       verified.missing.begin(), verified.missing.end(),
       [](const auto& each) { return each.first.starts_with("bundles/"); });
   if (!only_chunks || !flags_.partial) {
     return MakeError(
         ErrorCode::kCorruptRecord, lack,
-        only_chunks ? "put them back, or use --partial, after which their "
-                      "records cannot be read"
-                    : "put them back, or choose an earlier point with --at");
+        only_chunks
+            ? "put them back, or use --partial, after which their "
+              "records cannot be read"
+            : "put them back, or choose an earlier restore point with --at");
   }
   session_.WarnDespiteQuiet(lack);
   for (const auto& [name, size] : verified.missing)
@@ -312,7 +313,7 @@ absl::Status StoreRestore::Resume(const NodeMetadata& used, int64_t at_ms) {
         "begin has not run");
   }
   name_ = *source;
-  session_.PrintLine("continuing the restore from the point of " +
+  session_.PrintLine("continuing with the restore point of " +
                      TimeText(name_.time_ms));
   // Once there is a leader, it sends the image to the others.
   if (image.version().value() == image.remote_store().restored_at()) {
@@ -379,7 +380,8 @@ absl::Status StoreRestore::Run(int64_t at_ms) {
   RETURN_IF_ERROR(Choose(catalog, at_ms));
   if (const auto newest = catalog.ChoosePoint(at_ms, /*partial=*/true);
       newest.ok() && !newest->complete && !flags_.partial)
-    session_.WarnOnce("the newer point of " + TimeText(newest->time_ms) +
+    session_.WarnOnce("the newer restore point of " +
+                      TimeText(newest->time_ms) +
                       " lacks records; --partial restores it instead");
   if (session_.dry_run()) {
     RETURN_IF_ERROR(Print());
@@ -403,10 +405,10 @@ absl::Status StoreRestore::Run(int64_t at_ms) {
                   });
   if (asks && !shown && !complete)
     session_.WarnDespiteQuiet(
-        "the point lacks records of some topics; --dry-run lists them");
+        "the restore point lacks records of some topics; --dry-run lists them");
   const size_t brokers = inputs_.brokers.size();
   RETURN_IF_ERROR(session_.Confirm(absl::StrCat(
-      "Restore the point of ", TimeText(name_.time_ms), " onto ", brokers,
+      "Restore the backup of ", TimeText(name_.time_ms), " onto ", brokers,
       brokers == 1 ? " broker" : " brokers",
       flags_.read_only ? "?"
                        : ", and take the store from the former cluster?")));
@@ -418,7 +420,7 @@ absl::Status StoreRestore::Run(int64_t at_ms) {
   if (!flags_.read_only) RETURN_IF_ERROR(Claim(at_ms));
   const bool changed = confirmed != inputs_.source;
   if (asks && changed)
-    session_.PrintLine("the former cluster has added the point of " +
+    session_.PrintLine("the former cluster has added the restore point of " +
                        TimeText(name_.time_ms) + ", which is restored instead");
   if (!shown || changed) RETURN_IF_ERROR(Print());
   ASSIGN_OR_RETURN(const image::ClusterImage restored,
@@ -469,31 +471,29 @@ Command ClusterRestore() {
       .name = "restore",
       .summary = "Start empty nodes from the backup in the object store"};
   command.details =
-      "Format and start all nodes with the former cluster id, and run this "
-      "command\n"
-      "instead of quorum begin. A former cluster that still runs loses the "
-      "store.\n"
-      "--dry-run reads only the store. An interrupted restore can be "
-      "repeated.\n"
+      "Format and start all nodes with the former cluster id, and run this\n"
+      "command instead of quorum begin. If the former cluster still runs, it\n"
+      "can no longer write to the object store. --dry-run only reads the\n"
+      "store. You can repeat an interrupted restore.\n"
       "Example: barnabas cluster restore --config broker.yaml --at -10m";
   command.writes =
       Writes{.dry_run = true, .columns = ColumnNames(RestoreTable())};
   command.flags = {
-      ConfigFlag(
-          &flags->config,
-          "The node file of a broker, with the store and all controllers."),
+      ConfigFlag(&flags->config,
+                 "The node file of a broker, which names the object store and "
+                 "all controllers."),
       {.names = "--at",
        .value = "TIME",
-       .help = "Use the last point up to this time, such as "
+       .help = "Use the last restore point up to this time, such as "
                "2026-05-01T12:00:00Z or -1h. Default: the newest.",
        .set = SetText(&flags->at)},
       {.names = "--brokers",
        .value = "N",
-       .help = "Wait for at least so many brokers. Default: up to 10s for as "
-               "many as the cluster had.",
+       .help = "Wait for at least this many brokers. By default, the command "
+               "waits up to 10s for as many brokers as the cluster had.",
        .set = SetInteger(&flags->brokers, 1, INT32_MAX)},
       {.names = "--partial",
-       .help = "Also accept a point that lacks records.",
+       .help = "Also accept a restore point that lacks records.",
        .set = SetSwitch(&flags->partial)},
       {.names = "--read-only",
        .help = "Leave the store to the former cluster. The new one never "

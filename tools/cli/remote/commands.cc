@@ -79,13 +79,13 @@ absl::Status RunRemoteStatus(Session& session) {
   session.PrintLine(absl::StrCat("store: ", reply.url(),
                                  reply.read_only() ? " (read-only)" : ""));
   if (reply.has_point()) {
-    session.PrintLine(
-        absl::StrCat("newest point: ", TimeText(reply.point().time_ms()),
-                     reply.point().complete() ? "" : " (partial)"));
+    session.PrintLine(absl::StrCat(
+        "newest restore point: ", TimeText(reply.point().time_ms()),
+        reply.point().complete() ? "" : " (partial)"));
   } else {
     session.PrintLine(reply.topics().empty()
                           ? "no topic has remote.storage.enable=true"
-                          : "there is no point yet");
+                          : "there is no restore point yet");
   }
   return reply.has_error() ? StoreFailure(FromProto(reply.error()))
                            : absl::OkStatus();
@@ -114,7 +114,8 @@ absl::Status RunRemoteVerify(Session& session) {
   for (const std::string& name : reply.missing_names())
     session.PrintLine("missing: " + name);
   return StoreFailure(MakeError(
-      ErrorCode::kCorruptRecord, "the store lacks objects of the newest point",
+      ErrorCode::kCorruptRecord,
+      "the store lacks objects of the newest restore point",
       "run it again soon, because brokers now upload what they still have; "
       "restore the rest from a copy, and check that no lifecycle rule or other "
       "program changes the store"));
@@ -174,10 +175,10 @@ Command RemoteCommands() {
     remote.children.push_back({.name = name, .summary = summary});
     remote.children.back().run = run;
   };
-  add("status", "Show the tiered topics and the newest point", RunRemoteStatus);
-  add("points", "List the points from which the cluster can be restored",
-      RunRemotePoints);
-  add("verify", "Check that all objects of the newest point exist",
+  add("status", "Show the tiered topics and the newest restore point",
+      RunRemoteStatus);
+  add("points", "List the restore points in the object store", RunRemotePoints);
+  add("verify", "Check that all objects of the newest restore point exist",
       RunRemoteVerify);
   add("check", "Have each broker write, read, list and delete an object",
       RunRemoteCheck);

@@ -275,7 +275,7 @@ absl::Status RunSchemaSet(Session& session, client::SchemaAdmin& admin,
 
 Argument SubjectArgument(std::string* subject, bool required) {
   return {.name = "SUBJECT",
-          .help = "The subject; the values of a topic have TOPIC-value.",
+          .help = "The subject. For a topic's values, it is TOPIC-value.",
           .min = required ? 1 : 0,
           .set = [subject](const std::string& name) {
             const absl::Status valid = schema::CheckSubject(*subject = name);
@@ -339,8 +339,9 @@ Command SchemaCommands() {
           "schema diff orders-value order.avsc",
       .arguments = {SubjectArgument(&given->subject),
                     words("VERSION",
-                          "Up to two numbers or files. One is compared with "
-                          "the latest version; default: the last two versions.",
+                          "Up to two version numbers or files. If you give "
+                          "one, it is compared with the latest version. By "
+                          "default, the last two versions are compared.",
                           0, 2)},
       .run = connected(RunSchemaDiff)};
   const Command remove{
@@ -348,7 +349,8 @@ Command SchemaCommands() {
       .aliases = {"rm"},
       .summary = "Delete a subject or a version",
       .flags = {{.names = "--permanent",
-                 .help = "Also remove the schemas, which their records need.",
+                 .help = "Also remove the schemas, so that records that use "
+                         "them can no longer be decoded.",
                  .set = SetSwitch(&given->permanent)}},
       .arguments = {SubjectArgument(&given->subject),
                     words("VERSION", "A number, or latest; default: all.", 0,
@@ -357,13 +359,13 @@ Command SchemaCommands() {
       .writes = Writes{.dry_run = true, .if_exists = true}};
   const Command set_level{
       .name = "set-level",
-      .summary = "Set the level of compatibility",
+      .summary = "Set the compatibility level",
       .details = "Example: barnabas schema set-level orders-value full",
-      .arguments = {words(
-          "[SUBJECT] LEVEL",
-          "none, backward, forward, full, one of these three with _transitive, "
-          "or default. Without a subject, it applies to the registry.",
-          1, 2)},
+      .arguments = {words("[SUBJECT] LEVEL",
+                          "none, backward, forward, full, one of the last "
+                          "three with the suffix _transitive, or default. "
+                          "Without a subject, it applies to the registry.",
+                          1, 2)},
       .run = connected(RunSchemaSet<false>),
       .writes = Writes{.dry_run = true, .repeat = true}};
   const Command set_mode{

@@ -177,7 +177,7 @@ class Registration {
           Visible(absl::StrCat(
               "error: ", files_[i].path, " is incompatible with version ",
               check.incompatibilities(0).version(), " of ", files_[i].subject,
-              " at the level ", schema::TextOf(check.level()))) +
+              " at the compatibility level ", schema::TextOf(check.level()))) +
           "\n");
       for (const v1::Incompatibility& each : check.incompatibilities())
         err.Write(absl::StrCat("  ", Visible(each.field()), ": ",
@@ -260,7 +260,8 @@ Command SchemaCheckCommand() {
   command.flags.push_back(
       {.names = "--level",
        .value = "LEVEL",
-       .help = "Check at this level; default: that of the subject.",
+       .help =
+           "Check at this compatibility level; default: the subject's level.",
        .set = [flags](const std::string& name) {
          const auto level = schema::LevelNamed(name);
          if (!level.ok())

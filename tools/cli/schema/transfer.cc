@@ -96,9 +96,9 @@ class SchemaImporter {
       request.set_subject(subject);
       request.set_level(level);
       request.set_validate_only(session_.dry_run());
-      RETURN_IF_ERROR(
-          WithContext(admin_->AlterSchemaSettings(request).status(),
-                      "the versions are complete, but a level cannot be set"));
+      RETURN_IF_ERROR(WithContext(admin_->AlterSchemaSettings(request).status(),
+                                  "the versions are complete, but a "
+                                  "compatibility level cannot be set"));
     }
     session_.PrintDone(
         absl::StrCat("imported ", added.size(),
@@ -322,7 +322,7 @@ absl::Status RunSchemaExport(Session& session) {
 
 Command SchemaExportCommand() {
   return {.name = "export",
-          .summary = "Print all versions and levels as JSON",
+          .summary = "Print all versions and compatibility levels as JSON",
           .details = "Example: barnabas schema export > schemas.json",
           .run = RunSchemaExport};
 }
@@ -350,13 +350,14 @@ Command SchemaImportCommand() {
                  .set = SetText(&flags->source.url)},
                 {.names = "--from-user",
                  .value = "NAME",
-                 .help = "The user or API key there.",
+                 .help = "The user or API key for that registry.",
                  .set = SetText(&flags->user)},
                 file("--from-password-file", "The password of that user.",
                      &flags->password_file),
                 file("--from-token-file", "A bearer token, instead of a user.",
                      &flags->source.bearer_file),
-                file("--from-ca", "Its CA; default: those of the system.",
+                file("--from-ca",
+                     "The CA of that registry; default: the system's CAs.",
                      &flags->source.ca_file),
                 {.names = "--skip-invalid",
                  .help = "Import the other versions if some are refused.",

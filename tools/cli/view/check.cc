@@ -162,8 +162,10 @@ Command ViewCheckCommand() {
       .name = "check",
       .summary = "Test whether a view depends on the size of its batches"};
   command.details =
-      "It uses temporary tables. Exit codes: 0 equal, 7 not equal or no "
-      "records.";
+      "The check uses temporary tables. The exit code is 0 if one batch and\n"
+      "small batches give the same tables. It is 7 if they do not, or if "
+      "there\n"
+      "are too few records to compare.";
   command.arguments = {{.name = "FILE",
                         .help = "The statements.",
                         .set = SetText(&flags->file),

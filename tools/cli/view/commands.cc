@@ -310,10 +310,10 @@ Command ViewRunCommand() {
       .name = "run",
       .summary = "Keep the tables of a SQL file up to date from topics"};
   command.details =
-      "CREATE statements run once. The others run for each batch of records,\n"
-      "which is new.TOPIC. Each record counts once, also after a crash.\n"
-      "Changed statements apply from now on, and the tables keep their "
-      "rows.\n\n"
+      "CREATE statements run once. The other statements run for each batch of\n"
+      "records, which they read from the table new.TOPIC. Each record counts\n"
+      "exactly once, even after a crash. If you change the statements, they\n"
+      "apply only to later records, and the tables keep their rows.\n\n"
       "  CREATE TABLE counts(key PRIMARY KEY, n);\n"
       "  INSERT INTO counts SELECT _key, count(*) FROM new.orders GROUP BY 1\n"
       "    ON CONFLICT DO UPDATE SET n = n + excluded.n;\n\n"
@@ -353,8 +353,9 @@ Command ViewRunCommand() {
                "and continue at start, end or @TIME; may be repeated.",
        .set = AddKeyValue(&flags->resume_at)},
       {.names = "--rebuild",
-       .help = "Drop the tables, and begin at the oldest records. Asks on a "
-               "terminal if that loses history.",
+       .help =
+           "Drop the tables, and begin at the oldest records. If that would "
+           "lose history, the command asks for confirmation on a terminal.",
        .set = SetSwitch(&flags->rebuild)},
       {.names = "-e,--exit-at-end",
        .help = "Stop at the present end of the topics.",

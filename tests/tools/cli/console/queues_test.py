@@ -152,9 +152,9 @@ class QueuesTest(dev_cluster.ClusterTest):
         self.page.see('its headers do not name a record')
         self.page.press('Redrive')
         self.page.press('Preview')
-        self.page.see('Some letters may remain')
+        self.page.see('Some dead letters may remain')
         self.page.press('Apply')
-        self.page.see('1 requeued; other letters remain', 'dialog')
+        self.page.see('1 requeued; other dead letters remain', 'dialog')
         self.page.see('1 shown')
         self.assertEqual((1, 0),
                          (total('left', 'backlog'), total('right', 'backlog')))
@@ -219,7 +219,7 @@ class QueuesTest(dev_cluster.ClusterTest):
         self.page.go(view='queue', queue='stuck', tab='unfinished')
         self.page.see('held back', 'header')
         self.page.see('dlq.stuck', '.banner')
-        self.page.see('Letters to write')
+        self.page.see('Dead letters to write')
         self.assertEqual(['stuck[0] 0', 'dead', '1', '–', '–', 'no address'],
                          self.page.rows()[0])
 

@@ -34,7 +34,7 @@ SCREENS = {
     'schemas': ({'view': 'schemas'}, 'Latest version'),
     'queues': ({'view': 'queues'}, 'Backlog'),
     'balance': ({'view': 'balance'}, 'replicas per broker'),
-    'backup': ({'view': 'backup'}, 'Newest point'),
+    'backup': ({'view': 'backup'}, 'Newest restore point'),
     'cluster': ({'view': 'settings'}, 'num.partitions'),
     'broker': ({'view': 'settings', 'broker': 102}, 'disk.reserve.bytes'),
     'records': (ORDERS, '50 shown'),

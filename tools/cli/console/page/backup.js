@@ -21,9 +21,9 @@ export function backup(_, signal) {
     update(summary, error && banner(error, 'warn'),
       readOnly && banner({message: 'This cluster was restored with --read-only, and has no backup.'}, 'warn'),
       point && !point.complete &&
-        banner({message: 'The newest point lacks records.', hint: cli('cluster health')}, 'warn'),
+        banner({message: 'The newest restore point lacks records.', hint: cli('cluster health')}, 'warn'),
       stats({
-        'Newest point': point ? new Date(Number(point.timeMs)).toLocaleString() : 'none',
+        'Newest restore point': point ? new Date(Number(point.timeMs)).toLocaleString() : 'none',
         'Tiered topics': count(topics.length),
         'Chunks': size(sum(topics.map((/** @type {Message} */ each) => each.sizeBytes))),
       }), el('p.dim', {}, 'Store: ', el('code', {}, url)));

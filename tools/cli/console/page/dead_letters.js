@@ -14,12 +14,12 @@ function requeue(queue, {topic, topicId, partition, offset}) {
   const request = {queue, topic: {name: topic, id: topicId}, partition, offsets: [offset]};
   change('Requeue the record', [], async () => ({
     preview: `${queue} delivers offset ${offset} of ${topic}[${partition}] again. ` +
-      'The dead letter stays in the list, and a redrive that passes it repeats the record.',
+      'The dead letter stays in the list, so a redrive that reaches it retries the record once more.',
     command: cli('rpc', ['Queues/Requeue'], {'-d': JSON.stringify(request)}),
     apply: async () => {
       const {results: [result]} = await call('Queues/Requeue', request);
       if (result.error) throw result.error;
-      return result.alreadyUnfinished ? 'The record was already unfinished' : 'Requeued the record';
+      return result.alreadyUnfinished ? 'The record was already in the queue' : 'Requeued the record';
     },
   }));
 }
@@ -42,22 +42,22 @@ async function runRedrive(request) {
 export function redrive(queue) {
   change('Redrive the dead letters', [
     el('p.dim', {}, 'The queue delivers the original records again, and other readers of the topics see nothing new. ' +
-      'This covers all letters that no redrive has passed, whatever the list shows.'),
+      'This covers all dead letters that no redrive has handled yet, even if the list does not show them.'),
     choice('If a topic no longer has the record', 'republish', [['', 'Do not use the copy'], ['yes', 'Append the copy, for all readers of the topic']]),
-    choice('If a letter cannot be sent back', 'skip', [['', 'Stop at it'], ['yes', 'Skip it']]),
+    choice('If a dead letter cannot be sent back', 'skip', [['', 'Stop at it'], ['yes', 'Skip it']]),
   ], async values => {
     const request = {queue, republish: !!values.republish, skip: !!values.skip};
     const planned = await runRedrive({...request, dryRun: true});
     if (!planned.counts) throw planned.rest || {message: 'no dead letter waits for a redrive'};
     return {
       preview: el('div.stack', {}, banner({message: `Expected: ${planned.counts}.`}, 'name'),
-        planned.rest && banner({...planned.rest, code: 'Some letters may remain'}, 'warn')),
+        planned.rest && banner({...planned.rest, code: 'Some dead letters may remain'}, 'warn')),
       command: cli('queue redrive', [queue], {'--republish': request.republish, '--skip': request.skip}),
       apply: async () => {
         const {counts, rest} = await runRedrive(request);
         if (!rest) return `Redrive: ${counts || 'no dead letter was left'}`;
         dispatchEvent(new Event('changed'));
-        throw {...rest, message: `${counts || 'nothing requeued'}; other letters remain: ${rest.message}`};
+        throw {...rest, message: `${counts || 'nothing requeued'}; other dead letters remain: ${rest.message}`};
       },
     };
   });
@@ -73,7 +73,7 @@ class Letters extends Listing {
     Object.assign(this.request, {queue, waiting: !all});
     this.table.opens = false;
     this.table.columns = [
-      {name: 'Letter (UTC)', show: ({partition, offset, timestampMs}) =>
+      {name: 'Dead letter (UTC)', show: ({partition, offset, timestampMs}) =>
         link({view: 'record', topic, partition, offset}, el('code', {}, utc(timestampMs).replace(/\.\d+$/, '')))},
       {name: 'Original', show: ({letter: at}) => !at ? '–' :
         link({view: 'record', topic: at.topic, topicId: at.topicId, partition: at.partition, offset: at.offset},
@@ -109,7 +109,7 @@ export function deadLetters(route, signal) {
     update(news);
     listing = topic ? new Letters(route, topic) : undefined;
     result.replaceChildren(...listing?.nodes ?? [card('', el('p.empty', {},
-      'The queue has no dead-letter topic, so it only counts the records that it gives up.'))]);
+      'The queue has no dead-letter topic, so it only counts the records that it stops retrying.'))]);
     listing?.start();
   };
   const which = choice('Show', 'all', [['', 'Waiting for a redrive'], ['1', 'All']], route.all);

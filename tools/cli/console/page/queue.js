@@ -76,10 +76,10 @@ function unfinished({queue: name}) {
     {name: 'Worker', order: each => each.workerName, show: each => each.workerName || '–'},
     numbers('Time left', each => /LEASED|DELAYED/.test(each.state) ? each.remainingMs : undefined, ms => ms ? duration(+ms) : '–'),
     {name: 'Reason', style: 'wrap.wide', show: each => each.reason},
-  ], 'No record that the queue has read is unfinished.');
+  ], 'The queue has finished every record that it has read.');
   return {
     nodes: [el('p.dim', {}, `Up to ${RECORDS_MAX} of the oldest records of each partition, without those that the queue has not read yet. ` +
-      'The time runs until the end of the lease or the delay.'),
+      'The time shows how long the lease or the retry delay still lasts.'),
     card('', table.node), command(cli('queue describe', [name], {'--records': RECORDS_MAX}))],
     show: ({partitions}) => table.set(partitions.flatMap(({topic, partition, records}) =>
       records.map((/** @type {Message} */ each) => ({...each, topic, partition})))),
@@ -117,7 +117,7 @@ export function queue(route, signal) {
     update(totals, hidden, obstacles(partitions), stats({
       'Backlog': total('backlog'), 'Leased': total('leased'), 'Delayed': total('delayed'), 'Oldest': ageText(ageOf(partitions)),
       'Accepted': total('accepted'), 'Dead letters': total('deadLetters'),
-      ...totalOf(partitions, 'dead') ? {'Letters to write': total('dead')} : {},
+      ...totalOf(partitions, 'dead') ? {'Dead letters to write': total('dead')} : {},
     }));
     if (!tab) {
       tab = TABS.get(chosen)?.make(route, signal, described);

@@ -51,7 +51,7 @@ export function subjectList(route, signal) {
     {name: 'Type', order: each => each.schema.type, show: each => typeOf(each.schema).label},
     numbers('Latest version', each => each.version, String),
     numbers('Id', each => each.id, String),
-    {name: 'Level', order: each => each.level, show: ({level, mode}) => [level, mode !== 'readwrite' && [' ', badge(mode, 'warn')]]},
+    {name: 'Compatibility level', order: each => each.level, show: ({level, mode}) => [level, mode !== 'readwrite' && [' ', badge(mode, 'warn')]]},
   ], '', {sortBy: 'Subject', opens: true});
   const draw = () => {
     if (!all) return;

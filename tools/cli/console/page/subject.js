@@ -115,7 +115,7 @@ export function subject(route, signal) {
       found.deleted && banner({message: 'This version is deleted. Its records stay readable.'}, 'warn'),
       !versions && banner({message: 'You may read this version because another schema refers to it, but not the rest of its subject.'}, 'name'),
       stats({Version: version, Id: found.id, Type: typeOf(schema).label,
-        ...settings && {Level: words(settings.effective.level), Mode: words(settings.effective.mode)}}),
+        ...settings && {'Compatibility level': words(settings.effective.level), Mode: words(settings.effective.mode)}}),
       schemaText(found, versions ?? [], route, signal),
       relatedVersions('Refers to', schema.references, {name: 'Name', show: each => el('code', {}, each.name)}),
       relatedVersions('Used by', referrers),
