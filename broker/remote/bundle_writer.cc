@@ -109,7 +109,8 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
   }
 
   void Upload(const std::vector<TopicPartition>& read) {
-    if (!release_(read)) return reply_(NotYet("the point was given up"));
+    if (!release_(read))
+      return reply_(NotYet("the restore point was given up"));
     if (bytes_.empty()) return Continue();
     internal::v1::Bundle& bundle = *answer_.add_bundles();
     bundle.set_name(archive::BundleName(stamp_, context_->Draw()));

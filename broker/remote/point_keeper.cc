@@ -21,7 +21,7 @@ namespace {
 
 using archive::Cut;
 
-constexpr char kPointProblem[] = "the backup gets no complete point";
+constexpr char kPointProblem[] = "the backup gets no complete restore point";
 
 constexpr absl::Duration kSlowPoint = absl::Minutes(5);
 
@@ -66,7 +66,7 @@ void PointKeeper::Tick(bool is_keeper) {
   if (attempt_ != nullptr) {
     if (context_->Now() - began_ > kSlowPoint)
       context_->Note(kPointProblem,
-                     SlowUploads("the point has not ended after " +
+                     SlowUploads("the restore point has not ended after " +
                                  absl::FormatDuration(kSlowPoint)));
     return;
   }

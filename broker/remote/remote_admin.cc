@@ -141,7 +141,7 @@ void RemoteAdmin::Verify(const Done<v1::VerifyRemoteResponse>& done) {
     const auto name = NewestPointOf(context_->image());
     if (!name.has_value())
       return end(MakeError(ErrorCode::kInvalidRequest,
-                           "the cluster has no point yet",
+                           "the cluster has no restore point yet",
                            "barnabas remote status"));
     const auto answer =
         [=, this](const absl::StatusOr<archive::Archive::Verified>& verified) {

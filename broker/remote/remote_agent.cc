@@ -20,10 +20,11 @@ RemoteAgent::RemoteAgent(RemoteDeps deps)
       point_age_(context_.registry->AddGauge(
           "barnabas_remote_point_age_seconds",
           "Age of the newest state that can be restored. It is 0 except on the "
-          "broker that takes the points.")),
-      missing_(context_.registry->AddGauge(
-          "barnabas_remote_missing_objects",
-          "Objects of the newest point that the last sweep did not find.")),
+          "broker that takes the restore points.")),
+      missing_(
+          context_.registry->AddGauge("barnabas_remote_missing_objects",
+                                      "Objects of the newest restore point "
+                                      "that the last sweep did not find.")),
       usable_(context_.registry->AddGauge(
           "barnabas_remote_usable",
           "0 if topics are tiered, and the object store is away or belongs to "

@@ -262,7 +262,7 @@ class RestoreTest(unittest.TestCase):
             file.seek(path.read_bytes().index(b'intact'))
             file.write(b'broken')
         nodes.cli('config set cluster remote.storage.enable=true')
-        nodes.await_finding('no complete point.*bad:0')
+        nodes.await_finding('no complete restore point.*bad:0')
         nodes.wait_for('a point',
                        lambda: 'PARTIAL' in nodes.cli('remote points'))
         self.assertRegex(nodes.restore('--partial --dry-run').stdout,

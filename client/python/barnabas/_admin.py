@@ -481,7 +481,7 @@ class Admin:
                                  version=version, permanent=permanent).versions)
 
     def get_schema_level(self, subject: str = '') -> str:
-        """Returns the level of compatibility of a subject, or the default."""
+        """Returns the compatibility level of a subject, or the default."""
         return enum_word('CompatibilityLevel', self._read(
             'Schemas/GetSchemaSettings', subject=subject).effective.level)
 

@@ -19,10 +19,11 @@ class AbandonedPointsTest : public AgentFixture {
   }
 
   void ExpectStallThatEnds() {
-    EXPECT_THAT(FindingsOf(1), HasSubstr("no complete point"));
+    EXPECT_THAT(FindingsOf(1), HasSubstr("no complete restore point"));
     faults_[1] = {};
     RunSeconds(15);
-    EXPECT_THAT(FindingsOf(1), testing::Not(HasSubstr("no complete point")));
+    EXPECT_THAT(FindingsOf(1),
+                testing::Not(HasSubstr("no complete restore point")));
     EXPECT_THAT(cluster_.image().remote_store().point(), HasSubstr("complete"));
   }
 
