@@ -33,7 +33,7 @@ EXCLUDED = {
         'four other toolchains (tests/client/examples)',
     'docs/cpp-client.md': 'the installed library (tests/deploy/packages)',
     'docs/install.md': 'servers (tests/deploy/packages)',
-    'docs/kafka-recipes.md': 'Connect and Flink (tests/kafka/systems)',
+    'docs/kafka-recipes.md': 'Connect, Flink and Celery (tests/kafka/systems)',
     'docs/kubernetes.md': 'Kubernetes (tests/deploy/kubernetes)',
     'docs/reference/kubernetes-lost-disk.md':
         'Kubernetes (tests/deploy/kubernetes)',

@@ -65,7 +65,7 @@ def start_debezium(recipe, cache):
     recipe.start('connect-distributed.sh', 'connect.log')
     recipe.wait('Connect runs',
                 lambda: succeeds('curl -f http://127.0.0.1:8083/health'))
-    recipe.run('curl')
+    recipe.run('curl --fail-with-body -X PUT --json @shop.json')
     recipe.wait('Debezium has created its topic',
                 lambda: succeeds(f'barnabas topic describe {CHANGES}'))
 

@@ -2,7 +2,9 @@
 
 import pathlib
 import shlex
+import shutil
 import subprocess
+import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
@@ -26,6 +28,14 @@ _JARS = {
                 'org.apache.flink:flink-connector-kafka:3.4.0-1.20', _LOGGER],
     'spark': ['org.apache.spark:spark-sql_2.13:4.3.0',
               'org.apache.spark:spark-sql-kafka-0-10_2.13:4.3.0'],
+    'iceberg': [*(f'org.apache.iceberg:iceberg-{part}:1.12.0'
+                  for part in ('kafka-connect', 'parquet', 'orc')),
+                'org.apache.hadoop:hadoop-client-runtime:3.4.2'],
+}
+# The requirements of each folder of Python packages.
+_WHEELS = {
+    'celery': ['celery==5.7.0', 'kombu[confluentkafka]==5.7.0'],
+    'pyiceberg': ['pyiceberg==0.12.0', 'pyarrow==27.0.0'],
 }
 # Maven has the jars of Kafka and Flink, but not their scripts. This table has
 # the folder of jars and the arguments of `java` for each script.
@@ -47,8 +57,23 @@ _SCRIPTS = {
 }
 
 
+def _fetch_wheels(folder, requirements):
+    stamp, wanted = folder / 'requirements', '\n'.join(requirements)
+    if stamp.exists() and stamp.read_text() == wanted:
+        return
+    shutil.rmtree(folder, ignore_errors=True)
+    subprocess.run([sys.executable, '-m', 'pip', 'install', '--quiet',
+                    '--no-input', '--disable-pip-version-check',
+                    '--root-user-action', 'ignore', '--only-binary', ':all:',
+                    '--target', folder, *requirements], check=True)
+    stamp.write_text(wanted)
+
+
 def fetch(name, cache):
     """Fills the folder `name` of the cache, unless it is up to date."""
+    if name in _WHEELS:
+        _fetch_wheels(cache / name, _WHEELS[name])
+        return
     subprocess.run([KAFKA, 'setup'] if name == 'kafka' else
                    [ROOT / 'tools/lib/fetch_jars', cache / name, *_JARS[name]],
                    check=True)
