@@ -10,8 +10,10 @@ PAGES = [*ROOT.glob('*.md'), *(
     page for folder in ROOT.iterdir()
     if folder.is_dir() and folder.name not in ('out', '.git')
     for page in folder.rglob('*.md') if 'node_modules' not in page.parts)]
-PRODUCT = ('broker', 'client/python/barnabas', 'controller', 'metadata',
-           'proto/barnabas', 'storage', 'tools')
+PRODUCT = ('broker', 'client', 'controller', 'metadata', 'proto', 'storage',
+           'tools')
+# Building the examples puts the files of other projects into this folder.
+EXAMPLES = ROOT / 'client/examples'
 
 
 def prose(page):
@@ -35,7 +37,8 @@ def mentions():
     """Yields each docs/PAGE.md#HEADING in alerts, messages and comments."""
     for folder in PRODUCT:
         for source in (ROOT / folder).rglob('*'):
-            if source.is_file() and source.suffix not in ('.md', '.pyc'):
+            if (source.is_file() and source.suffix not in ('.md', '.pyc')
+                    and not source.is_relative_to(EXAMPLES)):
                 text = source.read_text(errors='ignore')
                 for path, anchor in re.findall(
                         r'(docs/[\w/-]+\.md)#?([\w-]*)', text):
