@@ -16,6 +16,7 @@
 #include <csignal>
 #include <deque>
 #include <fstream>
+#include <functional>
 #include <future>
 #include <iostream>
 #include <iterator>
@@ -50,7 +51,7 @@ template <typename Result, typename Object, typename Method,
 std::future<Result> Begin(Object& object, Method method,
                           const Arguments&... arguments) {
   const auto promise = std::make_shared<std::promise<Result>>();
-  (object.*method)(arguments..., [promise](Result result) {
+  std::invoke(method, object, arguments..., [promise](Result result) {
     promise->set_value(std::move(result));
   });
   return promise->get_future();
@@ -165,11 +166,11 @@ class Driver {
     using remote::Uploads;
     using Result = absl::StatusOr<Uploads::Outcome>;
     Uploads uploads({store_.get(), &workers_, &clock_});
+    const auto write = [this](Uploads& self, const Uploads::Done& done) {
+      self.Write(view_, env::RandomSeed(), done);
+    };
     while (view_.manifest->end < view_.high_watermark) {
-      ASSIGN_OR_RETURN(
-          const auto written,
-          Begin<Result>(uploads, &Uploads::Write, view_, env::RandomSeed())
-              .get());
+      ASSIGN_OR_RETURN(const auto written, Begin<Result>(uploads, write).get());
       ASSIGN_OR_RETURN(
           const auto checked,
           Begin<Result>(uploads, &Uploads::Check, view_, written.proposal)
