@@ -215,7 +215,10 @@ class RecoveryTest(unittest.TestCase):
         # The image needs two pieces.
         for number in range(10):
             register(f'kept{number}')
-        exported = run('barnabas schema export').stdout
+        # A recovery skips schema ids, which changes `highestId`.
+        export = ('set -o pipefail; '
+                  "barnabas schema export | jq 'del(.highestId)'")
+        exported = run(export).stdout
         old = self.brokers[0]
         stop([old], signal.SIGTERM)
         lost = register('lost')
@@ -226,7 +229,7 @@ class RecoveryTest(unittest.TestCase):
         self.check_outdated([old])
         run(f'barnabas quorum recover {self.config} --yes')
         old.wait_until('ready')
-        self.assertTrue(exported == run('barnabas schema export').stdout)
+        self.assertTrue(exported == run(export).stdout)
         self.assertGreater(register('new'), lost + 90_000)
 
     def test_all_disks_are_lost(self):

@@ -31,7 +31,9 @@ ORDERS = 30_000
 PAUSE_S = 0 if ALL_CASES else 0.2
 # The disks are lost after each partition of the ledger has evicted so much.
 EVICTED_MIN = 100 if ALL_CASES else 30
-METADATA = ('security acl list', 'security user list -o name', 'schema export',
+# A restore skips schema ids, which changes `highestId`.
+METADATA = ('security acl list', 'security user list -o name',
+            "schema export | jq 'del(.highestId)'",
             'config describe cluster', 'topic list -o name')
 
 
