@@ -484,6 +484,15 @@ class Comparison {
     }
   }
 
+  // Whether the replica has reported a log that lacks records of the store.
+  bool MustDownload(BrokerId id) const {
+    const ReplicaLog* const log = Find(id);
+    const image::RemotePartition& remote = image_.RemoteOf(key_);
+    return log != nullptr &&
+           std::max(log->report->log_end(), state_.log_start.value()) <
+               std::max(remote.end(), remote.restored_end());
+  }
+
   void Install(BrokerId leader, std::optional<RecordLoss::Cause> loss,
                image::PartitionState& after) const {
     const bool was_member = IsMember(leader);
@@ -504,7 +513,12 @@ class Comparison {
     after.leader_epoch = after.compared_epoch = state_.leader_epoch.Next();
     after.synced = state_.synced && was_member && !state_.unproven;
     after.unproven = false;
-    if (keeps) MakeCopiesEligible(after);
+    if (keeps) {
+      MakeCopiesEligible(after);
+      // The records that the winner downloads count as committed at once.
+      std::erase_if(after.elr,
+                    [this](BrokerId id) { return MustDownload(id); });
+    }
     if (loss.has_value()) {
       after.loss = NewLoss(image_, after.leader_epoch, *loss, election_.now_ms);
     }

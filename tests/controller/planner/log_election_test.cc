@@ -567,6 +567,15 @@ TEST_F(LostWinnerTest, AnEqualLogBecomesEligibleIfItIsSynced) {
   EXPECT_EQ(Elect(), "isr 3, eligible 2, led by 3");
 }
 
+TEST_F(LostWinnerTest, AnEqualLogIsNotEligibleDuringARestore) {
+  builder_.Add([this](internal::v1::ClusterRecord& record) {
+    record.mutable_remote_partition()->set_topic_id(key_.topic.ToString());
+    record.mutable_remote_partition()->set_restored_end(101);
+  });
+  Report(2, {{0, 100}}).set_synced(true);
+  EXPECT_EQ(Elect(), "isr 3, led by 3");
+}
+
 TEST_F(LostWinnerTest, AnEqualLogLetsTheNewDiskRegisterBeforeTheElection) {
   Report(2, {{0, 99}}).set_synced(true);
   EXPECT_THAT(RegisterNewDisk(), HasSubstr("the only one in sync"));
