@@ -22,7 +22,8 @@ using tls::ProbeFinding;
 
 // Marks a failure that was examined, possibly with options of its own.
 constexpr absl::string_view kExaminedUrl = "barnabas.cli/examined";
-constexpr absl::Duration kDiagnosisTime = absl::Seconds(2);
+constexpr absl::Duration kDiagnosisTimeMin = absl::Seconds(2);
+constexpr absl::Duration kDiagnosisTimeMax = absl::Seconds(10);
 constexpr size_t kProbesMax = 16;
 
 struct ProbedEndpoint {
@@ -31,6 +32,13 @@ struct ProbedEndpoint {
   // OK if the node accepts the client, is down, or gave no hint.
   absl::Status cause;
 };
+
+// A user who allows more than the default timeout expects slow answers.
+absl::Duration DiagnosisTime(const client::ClientOptions& options) {
+  const absl::Duration timeout = options.request_timeout;
+  return std::min(
+      timeout, std::clamp(timeout / 15, kDiagnosisTimeMin, kDiagnosisTimeMax));
+}
 
 bool HadNoConnection(ProbeFinding finding) {
   return finding == ProbeFinding::kUnresolved ||
@@ -96,7 +104,7 @@ tls::ProbeRequest ProbeRequestFor(const client::ClientOptions& options,
           .certificate_file = options.tls.certificate_file,
           .key_file = options.tls.key_file,
           .server_name = options.tls.server_name,
-          .timeout = std::min(options.request_timeout, kDiagnosisTime)};
+          .timeout = DiagnosisTime(options)};
 }
 
 absl::Status ErrorOfProbe(const tls::ProbeRequest& request,
@@ -185,7 +193,7 @@ absl::Status ErrorOfProbe(const tls::ProbeRequest& request,
 
 absl::Status CheckAdvertisedAddresses(const client::ClientOptions& options) {
   client::ClientOptions brief = options;
-  brief.request_timeout = std::min(options.request_timeout, kDiagnosisTime);
+  brief.request_timeout = DiagnosisTime(options);
   ASSIGN_OR_RETURN(const auto admin, client::Admin::Create(brief));
   const auto cluster = admin->DescribeCluster();
   if (!cluster.ok()) return absl::OkStatus();

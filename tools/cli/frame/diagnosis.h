@@ -1,8 +1,9 @@
 // Finds out why a command cannot connect.
 //
 // The functions open connections of their own and block for up to about two
-// seconds. So commands call them only after a failure, or when they make no
-// progress. A cause that concerns TLS is UNAUTHENTICATED (exit 6).
+// seconds, or ten with a long timeout. So commands call them only after a
+// failure, or when they make no progress. A cause that concerns TLS is
+// UNAUTHENTICATED (exit 6).
 #ifndef BARNABAS_TOOLS_CLI_FRAME_DIAGNOSIS_H_
 #define BARNABAS_TOOLS_CLI_FRAME_DIAGNOSIS_H_
 
