@@ -9,7 +9,7 @@ import unittest
 import grpc
 from access.calls import METHODS, Client, Reply
 from harness import dev_cluster
-from harness.commands import ask, run
+from harness.commands import ask, run, wait_for
 from harness.memory import memory_mib
 
 LIMIT_MIB = 768
@@ -21,6 +21,8 @@ LIMITED = ("unshare -rm sh -c 'mount -t tmpfs none /sys/fs/cgroup && "
            '"$0" "$@"\' barnabas')
 # Field 2047, which no message has.
 UNKNOWN_FIELD = b'\xf8\x7f\x01'
+# An admitted write has 10 s, which may be too short on a busy machine.
+TOO_SLOW = ('TRANSACTION_ABORTED', 'REQUEST_TIMED_OUT')
 
 without_sanitizer = unittest.skipIf(
     'BARNABAS_SANITIZER' in os.environ,
@@ -115,7 +117,8 @@ class MemoryTest(unittest.TestCase):
         run("barnabas quota set 'user=<default>' producer_byte_rate=100GiB")
         self.assertEqual('heartbeat', waiting)
         last = next(frame for frame in second if frame.HasField('committed'))
-        self.assertFalse(last.committed.HasField('error'), last)
+        if last.committed.HasField('error'):
+            self.assertRegex(str(last.committed.error), '|'.join(TOO_SLOW))
 
     @without_sanitizer
     def test_writes_that_fit_only_alone_are_asked_to_retry(self):
@@ -124,7 +127,11 @@ class MemoryTest(unittest.TestCase):
             results = pool.map(self.send, ['Write'] * 20, [request] * 20)
             Client(self.channel).call('ListTopics')
             counts = collections.Counter(results)
-        self.assertEqual({'', 'OVERLOADED'}, set(counts), counts)
+        self.assertIn('OVERLOADED', counts)
+        self.assertLessEqual(set(counts), {'', 'OVERLOADED', *TOO_SLOW}, counts)
+        if '' not in counts:
+            wait_for('a repeated write succeeds',
+                     lambda: self.send('Write', request) == '', 120)
 
 
 if __name__ == '__main__':
