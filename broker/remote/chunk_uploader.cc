@@ -49,7 +49,11 @@ void ChunkUploader::Tick(const image::ClusterImage& image,
   }
   if (!leads_ || !schedule_.IsDue()) return;
   const absl::Status begun = Begin(image, tiering);
-  if (!begun.ok() || !due_since_.has_value()) replica_->Note("upload", begun);
+  // Health names the store then, and no attempt would replace the old cause.
+  const bool outdated =
+      std::exchange(could_not_begin_, !begun.ok()) && !context_->MayWrite();
+  if (!begun.ok() || !due_since_.has_value() || outdated)
+    replica_->Note("upload", begun);
 }
 
 void ChunkUploader::Reconcile(const image::ClusterImage& image) {

@@ -113,6 +113,8 @@ class ChunkUploader : public std::enable_shared_from_this<ChunkUploader> {
   State state_ = State::kIdle;
   WorkSchedule schedule_{context_->loop->clock(), kBackoff};
   bool leads_ = false;
+  // Whether the last call of Begin has failed.
+  bool could_not_begin_ = false;
   // The witness of the present or the last attempt.
   BrokerId witness_ = kNoBroker;
   std::optional<Upload> upload_;

@@ -107,6 +107,18 @@ TEST_F(ChunkUploaderTest, DeletesTheProposalOfAnEndedEpoch) {
   EXPECT_THAT(FindingsOf(1), testing::Not(HasSubstr("the upload of")));
 }
 
+TEST_F(ChunkUploaderTest, ForgetsAMissingWitnessWhileTheStoreIsAway) {
+  cluster_.builder().FencedBroker(3);
+  SetReplicas({1, 3});
+  ProduceAndRun(30);
+  faults_[1].away = true;
+  RunSeconds(30);
+  ASSERT_THAT(FindingsOf(1), HasSubstr("no follower can check it"));
+  SetReplicas({1, 2});
+  EXPECT_THAT(FindingsOf(1), testing::Not(HasSubstr("no follower")));
+  EXPECT_THAT(FindingsOf(1), HasSubstr("cannot use the store"));
+}
+
 TEST_F(ChunkUploaderTest, ReportsAWriteThatHangs) {
   faults_[1].hangs = true;
   ProduceAndRun(30);
