@@ -470,6 +470,8 @@ BrokerNode::Counts BrokerNode::counts() const {
 
 void BrokerNode::Mount(std::unique_ptr<support::FaultFiles> files) {
   files_ = std::move(files);
+  // The record of operations would count as growth of the heap (L1).
+  files_->plan()->StopRecording();
   SetFreeBytes(std::nullopt);
 }
 

@@ -383,16 +383,22 @@ bool LastingPhase::IsReadable(Offset offset) const {
 void LastingPhase::PrepareQueues() {
   const std::string what = "L3: a queue does not start";
   CheckWrite(deps_.tasks);
+  const auto hold = [this](const ProbeClient::Queue& queue) -> absl::Status {
+    ASSIGN_OR_RETURN(held_, client_.Receive(queue, absl::Hours(1)));
+    return HoldsOr(!held_.empty(), "it delivers nothing");
+  };
   for (const ProbeClient::Queue* queue : {&blocked_, &probed_}) {
     Demand(what, [&] { return client_.Create(*queue); });
-    Demand(what, [&]() -> absl::Status {
-      ASSIGN_OR_RETURN(held_, client_.Receive(*queue, absl::Hours(1)));
-      return HoldsOr(!held_.empty(), "it delivers nothing");
-    });
+    Demand(what, [&] { return hold(*queue); });
   }
   if (Draw(2) == 0) {
-    Demand(what, [this] {
-      return client_.Settle(probed_, held_, v1::SETTLE_ACTION_ACCEPT);
+    Demand(what, [&]() -> absl::Status {
+      if (held_.empty()) RETURN_IF_ERROR(hold(probed_));
+      absl::Status status =
+          client_.Settle(probed_, held_, v1::SETTLE_ACTION_ACCEPT);
+      // A late copy of the load ends the leases that are not stored yet (Q4).
+      if (CodeOf(status) == ErrorCode::kLeaseLost) held_.clear();
+      return status;
     });
     held_.clear();
   }

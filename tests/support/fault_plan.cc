@@ -33,7 +33,8 @@ void FaultPlan::Clear() {
 
 int FaultPlan::Check(const FileOperation& operation) {
   ++counts_[operation.action];
-  if (operations_.size() < kRecordedMax) operations_.push_back(operation);
+  if (records_ && operations_.size() < kRecordedMax)
+    operations_.push_back(operation);
   if (changes_left_.has_value()) {
     if (*changes_left_ < 0) return EIO;
     if (Changes(operation.action) && --*changes_left_ < 0) return EIO;

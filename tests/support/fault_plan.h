@@ -72,6 +72,9 @@ class FaultPlan {
   // Records the operation. Returns an errno, or 0 if it may continue.
   int Check(const FileOperation& operation);
 
+  // Further operations are only counted, and so need no memory.
+  void StopRecording() { records_ = false; }
+
   const std::vector<FileOperation>& operations() const { return operations_; }
   int64_t CountOf(FileAction action) const;
 
@@ -80,6 +83,7 @@ class FaultPlan {
   std::optional<int64_t> capacity_bytes_;
   std::optional<int64_t> changes_left_;
 
+  bool records_ = true;
   std::vector<FileOperation> operations_;
   std::map<FileAction, int64_t> counts_;
 };
