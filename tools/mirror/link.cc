@@ -138,10 +138,12 @@ std::vector<v1::MirrorTopicChange> ChangesOf(const CopiedTopics& topics,
 }
 
 std::vector<absl::Status> ChangeEach(
-    Target* target, const std::vector<v1::MirrorTopicChange>& changes) {
+    Target* target, const std::vector<v1::MirrorTopicChange>& changes,
+    bool validate_only) {
   std::vector<absl::Status> results;
   while (results.size() < changes.size()) {
     v1::AlterMirrorRequest request;
+    request.set_validate_only(validate_only);
     int64_t partitions = 0;
     for (size_t i = results.size();
          i < changes.size() && request.topics_size() < kChangesPerCallMax &&
@@ -164,8 +166,9 @@ std::vector<absl::Status> ChangeEach(
 }
 
 absl::Status ChangeAll(Target* target,
-                       const std::vector<v1::MirrorTopicChange>& changes) {
-  for (const absl::Status& result : ChangeEach(target, changes))
+                       const std::vector<v1::MirrorTopicChange>& changes,
+                       bool validate_only) {
+  for (const absl::Status& result : ChangeEach(target, changes, validate_only))
     RETURN_IF_ERROR(result);
   return absl::OkStatus();
 }

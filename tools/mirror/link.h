@@ -83,11 +83,14 @@ v1::MirrorTopicChange ChangeOf(const CopiedTopic& topic,
 std::vector<v1::MirrorTopicChange> ChangesOf(const CopiedTopics& topics,
                                              v1::MirrorAction action);
 // Sends any number of changes with one action, and returns the result of each.
+// With `validate_only`, the target checks the changes and stores nothing.
 std::vector<absl::Status> ChangeEach(
-    Target* target, const std::vector<v1::MirrorTopicChange>& changes);
+    Target* target, const std::vector<v1::MirrorTopicChange>& changes,
+    bool validate_only = false);
 // Sends the changes as ChangeEach does, and returns the first error.
 absl::Status ChangeAll(Target* target,
-                       const std::vector<v1::MirrorTopicChange>& changes);
+                       const std::vector<v1::MirrorTopicChange>& changes,
+                       bool validate_only = false);
 
 // Entries that ask for the end of each partition, in order.
 std::vector<v1::MirrorBatches> QueriesOf(const CopiedTopics& topics,

@@ -155,7 +155,7 @@ absl::Status AcceptRecordLoss(const Link& link, const CopiedTopics& topics,
     change.set_source_epoch(HighestEpochOf(found.at(topic.name())));
     change.set_version(topic.copy().state_version());
   }
-  if (!dry_run) RETURN_IF_ERROR(ChangeAll(link.target, changes));
+  RETURN_IF_ERROR(ChangeAll(link.target, changes, /*validate_only=*/dry_run));
   return first;
 }
 

@@ -62,6 +62,16 @@ TEST_F(RestoreCheckTest, OnlyAnAcceptedLossIsCopied) {
   EXPECT_EQ(Copy().start, 5);
 }
 
+TEST_F(RestoreCheckTest, ADryRunHasTheResultOfTheRealCall) {
+  Restore(0, /*emptied=*/true);
+  RunOnce();
+  EXPECT_THAT(AcceptRecordLoss(link_, {Topic()}, /*dry_run=*/true),
+              support::HasErrorCode(ErrorCode::kUnsupportedFeature));
+  target_.Upgrade();
+  ASSERT_OK(AcceptRecordLoss(link_, {Topic()}, /*dry_run=*/true));
+  EXPECT_TRUE(IsStoppedByRestore(Topic()));
+}
+
 TEST_F(RestoreCheckTest, ADivergedTopicStaysStopped) {
   target_.Upgrade();
   Restore(1, /*emptied=*/false);
