@@ -42,6 +42,31 @@ class LastCopyTest(unittest.TestCase):
         self.assertIn('the offsets 0 to 3 of partition 0',
                       mirror.call('recopy', 'again --yes'))
 
+    def test_a_loss_that_the_source_accepts_is_not_copied(self):
+        node, = self.old.ids
+        others = set(self.old.data(node).iterdir())
+        self.source.create_topic('lost', segment_bytes=2**20)
+        # Each record needs a segment of its own.
+        for _ in range(3):
+            self.source.send('lost', [{'value': 'x' * 600000}])
+        folder, = set(self.old.data(node).glob('*-0')) - others
+        mirror = self.copy('lost')
+        self.old.kill(node)
+        try:
+            min(folder.glob('*.log')).unlink()
+            self.old.barnabas(f'partition accept-loss {folder} --yes')
+        finally:
+            self.old.resume(node)
+        self.old.barnabas('cluster health --exit-when-healthy')
+        self.source.send('lost', numbered(1))
+        mirror.call('run', '-e')
+        self.assertEqual([1, 2, 3],
+                         [each.offset for each in self.old.records('lost')])
+        self.assertEqual([0, 1, 2, 3],
+                         [each.offset for each in self.new.records('lost')])
+        self.assertIn('offset 0: the source has no such committed record',
+                      mirror.call('verify', fails=True))
+
     def test_only_expired_input_is_trimmed_before_its_output_is_copied(self):
         self.source.create_topic('job-in', retention_ms=-1)
         self.source.create_topic('job-out')

@@ -302,7 +302,7 @@ class DamageTest(unittest.TestCase):
         try:
             self.assertIn('has its first', run(accept, check=False).stderr)
             segment.unlink()
-            self.assertIn('a mirror of this cluster copies this loss',
+            self.assertIn('a mirror of this cluster keeps its copy',
                           run(accept + ' --dry-run -q').stderr)
             self.assertIn('offsets 0 to 299 are given up', run(accept).stdout)
         finally:
