@@ -123,7 +123,7 @@ void FetchLink::Send(const v1::FetchStreamRequest& request) {
 }
 
 void FetchLink::OnMessage(grpc::ByteBuffer message) {
-  last_heard_ = Now();
+  OnHeard(Now());
   v1::FetchStreamResponse response;
   const absl::Status read = rpc::ReadMessage(message, &response);
   if (!read.ok()) return GiveUp(read);
@@ -188,6 +188,12 @@ void FetchLink::OnClosed(const absl::Status& status) {
   deps_->events->OnFetchClosed(this, failure_.ok() ? status : failure_);
 }
 
+void FetchLink::OnHeard(absl::Duration now) {
+  silence_timeout_.OnTransferred(
+      now - last_heard_ <= kFetchHeartbeatsMissed * heartbeat_, now);
+  last_heard_ = now;
+}
+
 void FetchLink::ArmWatch() {
   deps_->loop->Cancel(timer_);
   timer_ = deps_->loop->After(std::min(kFetchWatchGap, heartbeat_), [this] {
@@ -206,13 +212,16 @@ bool FetchLink::IsSilent() const {
 void FetchLink::Watch() {
   const absl::Duration now = Now();
   if (routes_->ReceivedSinceLastCall()) {
-    last_heard_ = now;
+    OnHeard(now);
     failures_ = 0;
   }
-  const absl::Duration patience = state_ == State::kOpening
-                                      ? kFetchReadyTimeout
-                                      : kFetchHeartbeatsMissed * heartbeat_;
+  const absl::Duration patience =
+      state_ == State::kOpening
+          ? kFetchReadyTimeout
+          : silence_timeout_.Extend(kFetchHeartbeatsMissed * heartbeat_);
   if (now - last_heard_ > patience) {
+    // No large frame precedes Ready.
+    if (state_ != State::kOpening) silence_timeout_.OnExpired();
     GiveUp(MakeError(ErrorCode::kSessionExpired,
                      absl::StrCat("broker ", endpoint_, " was silent for ",
                                   absl::FormatDuration(now - last_heard_))));

@@ -9,7 +9,8 @@
 // method. OnFetchClosed reports why a stream ended: the broker's error if it
 // sent one, SESSION_EXPIRED if the broker was silent, otherwise gRPC's status.
 // Before that, the link is silent if a heartbeat is overdue, or if the broker
-// does not respond to Open.
+// does not respond to Open. A large frame on a slow link also looks like
+// silence, so the next stream waits longer (transfer_timeout.h).
 #ifndef BARNABAS_CLIENT_CONSUMER_FETCH_LINK_H_
 #define BARNABAS_CLIENT_CONSUMER_FETCH_LINK_H_
 
@@ -26,6 +27,7 @@
 #include "client/consumer/fetch_routes.h"
 #include "client/rpc/byte_stream.h"
 #include "client/rpc/channel_pool.h"
+#include "client/rpc/transfer_timeout.h"
 #include "storage/env/event_loop.h"
 
 namespace barnabas::client {
@@ -85,6 +87,7 @@ class FetchLink final : public rpc::ByteStreamEvents {
   void Send(const v1::FetchStreamRequest& request);
   // Ends the stream because of an error on this side.
   void GiveUp(const absl::Status& why);
+  void OnHeard(absl::Duration now);
   void ArmWatch();
   void Watch();
   absl::Duration Now() const { return deps_->loop->clock().Monotonic(); }
@@ -103,6 +106,7 @@ class FetchLink final : public rpc::ByteStreamEvents {
   absl::Duration heartbeat_ = absl::InfiniteDuration();
   absl::Duration last_heard_;
   absl::Duration last_written_;
+  rpc::TransferTimeout silence_timeout_;
   absl::Status failure_;
   // Consecutive streams that ended without any useful message.
   int failures_ = 0;

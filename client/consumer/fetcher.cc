@@ -124,6 +124,13 @@ const std::string* Fetcher::TargetOf(const Track& track) const {
 
 bool Fetcher::IsServedElsewhere(const Track& track) const {
   if (track.link == nullptr) return false;
+  // A silent leader may be sending a large frame. A move to a replica would
+  // discard it, and the replica gets even less time.
+  const std::string* leader = view_.table().EndpointOf(
+      track.partition.topic, track.partition.partition);
+  if (leader != nullptr && *leader == track.link->endpoint() &&
+      track.link->IsSilent())
+    return false;
   const std::string* target = TargetOf(track);
   return target != nullptr && *target != track.link->endpoint();
 }

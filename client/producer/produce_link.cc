@@ -22,6 +22,8 @@ constexpr absl::Duration kReadyTimeout = absl::Seconds(10);
 // The minimum time for a stopping broker to acknowledge the frames it has
 // received.
 constexpr absl::Duration kLeaveTimeout = absl::Seconds(10);
+// The normal interval of heartbeats. The broker grants at most one minute.
+constexpr absl::Duration kProduceHeartbeat = absl::Seconds(5);
 // After this many missing heartbeats, the broker counts as failed.
 constexpr int kHeartbeatsMissed = 3;
 // Interval for checking deadlines before the heartbeat interval is known.
@@ -63,6 +65,8 @@ void ProduceLink::Start() {
   v1::ProduceOpen* open = request.mutable_open();
   open->set_client_name(deps_->options.client_name);
   open->set_acks(deps_->acks);
+  open->set_heartbeat_ms(
+      absl::ToInt64Milliseconds(frame_timeout_.Extend(kProduceHeartbeat)));
   open->set_transactional_id(deps_->transactional_id);
   Send(rpc::WriteMessage(request), 0);
   stream_->AllowDirectEvents(deps_->direct_events);
@@ -113,7 +117,12 @@ void ProduceLink::Resolve(uint64_t frame) {
   const uint64_t index = frame - frames.front().sequence;
   if (index >= frames.size() || frames[index].unresolved == 0) return;
   if (--frames[index].unresolved == 0) {
-    answer_time_ = Now() - frames[index].sent;
+    const absl::Duration now = Now();
+    answer_time_ = now - frames[index].sent;
+    frame_timeout_.OnTransferred(
+        answer_time_ <= std::min(deps_->options.request_timeout,
+                                 kHeartbeatsMissed * kProduceHeartbeat),
+        now);
     session_.fastest_answer = std::min(session_.fastest_answer, answer_time_);
   }
   while (!frames.empty() && frames.front().unresolved == 0) frames.pop_front();
@@ -207,6 +216,8 @@ void ProduceLink::GiveUp(const absl::Status& why) {
 void ProduceLink::OnClosed(const absl::Status& status) {
   deps_->loop->Cancel(std::exchange(watch_timer_, 0));
   const absl::Status why = session_.failure.ok() ? status : session_.failure;
+  if (CodeOf(why) == ErrorCode::kSessionExpired && !session_.frames.empty())
+    frame_timeout_.OnExpired();
   state_ = State::kClosed;
   session_ = Session();
   stream_.reset();
@@ -260,7 +271,8 @@ void ProduceLink::Watch() {
         ErrorCode::kShuttingDown,
         absl::StrCat("broker ", endpoint_, " went away without an end")));
   }
-  const absl::Duration answer_by = deps_->options.request_timeout;
+  const absl::Duration answer_by =
+      frame_timeout_.Extend(deps_->options.request_timeout);
   if (!session_.frames.empty() &&
       now - std::max(session_.frames.front().sent, session_.throttled_until) >
           answer_by) {

@@ -14,6 +14,11 @@
 // although one is due. Heartbeats do not count as responses, because a broker
 // that is disconnected from the others also sends them.
 //
+// A large frame on a slow link makes the client look silent to the broker, and
+// delays the answer. If a stream expires while a frame has no result, the next
+// one therefore asks for a longer heartbeat interval and waits longer for
+// answers (transfer_timeout.h).
+//
 // Frames without an acknowledgement are within the credit, or there is only
 // one. At most kWritesMax writes are queued, so that later frames become
 // larger.
@@ -34,6 +39,7 @@
 #include "client/rpc/byte_stream.h"
 #include "client/rpc/channel_pool.h"
 #include "client/rpc/frame_codec.h"
+#include "client/rpc/transfer_timeout.h"
 #include "storage/env/event_loop.h"
 
 namespace barnabas::client {
@@ -170,6 +176,7 @@ class ProduceLink final : public rpc::ByteStreamEvents {
   Session session_;
   std::unique_ptr<rpc::ByteStream> stream_;
   absl::Duration answer_time_;
+  rpc::TransferTimeout frame_timeout_;
   int failures_ = 0;
   absl::Duration closed_at_ = -absl::InfiniteDuration();
   env::TimerId open_timer_ = 0;

@@ -49,6 +49,20 @@ class FetcherTest : public ::testing::Test {
     });
   }
 
+  // Brokers send no heartbeats, as while a large frame is in transit.
+  void WithholdHeartbeats() {
+    cluster_.Change([](ScriptedState* state) {
+      state->mutex.AssertHeld();
+      state->silent = true;
+    });
+  }
+
+  // Lets `time` pass without a message, after links have noticed their frames.
+  void PassInSilence(absl::Duration time) {
+    loop_.Advance(absl::Seconds(2));
+    loop_.Advance(time);
+  }
+
   void SetRacks() {
     cluster_.Change([](ScriptedState* state) {
       state->mutex.AssertHeld();
@@ -161,6 +175,53 @@ TEST_F(FetcherTest, ALinkWithoutItsHeartbeatAsksOtherBrokers) {
   loop_.Advance(absl::Seconds(7));
   cluster_.Await(
       [&](const ScriptedState& state) { return count(state) > calls; });
+}
+
+TEST_F(FetcherTest, ASlowFrameGetsMoreTimeOnTheNextStream) {
+  SetHeartbeat(absl::Minutes(1));
+  WithholdHeartbeats();
+  Append();
+  Start();
+  EXPECT_EQ(NextOffset(), 1);
+  // The first stream ends after three intervals.
+  PassInSilence(absl::Seconds(181));
+  loop_.PassUntil([this] { return Sessions().size() > 1; });
+  // A quick frame precedes the slow one.
+  Append();
+  EXPECT_EQ(NextOffset(), 2);
+  PassInSilence(absl::Seconds(181));
+  Append();
+  EXPECT_EQ(NextOffset(), 3);
+  EXPECT_EQ(Sessions().size(), 2u);
+}
+
+TEST_F(FetcherTest, ASessionStaysAtTheLeaderDuringASlowFrame) {
+  SetRacks();
+  SetHeartbeat(absl::Minutes(10));
+  WithholdHeartbeats();
+  options_.rack = "b";
+  cluster_.Change([](ScriptedState* state) {
+    state->mutex.AssertHeld();
+    state->refuses_replica_reads = true;
+  });
+  Append();
+  Start();
+  EXPECT_EQ(NextOffset(), 1);
+  const size_t sessions = Sessions().size();
+  PassInSilence(absl::Minutes(11));
+  // The silent link refreshes the metadata every second, and each round may
+  // move the session.
+  const auto rounds = [this] {
+    int64_t sum = 0;
+    cluster_.Change([&sum](ScriptedState* state) {
+      state->mutex.AssertHeld();
+      for (const auto& [broker, calls] : state->described) sum += calls;
+    });
+    return sum;
+  };
+  const int64_t enough = rounds() + 5;
+  loop_.PassUntil([&rounds, enough] { return rounds() >= enough; });
+  EXPECT_EQ(Sessions().size(), sessions);
 }
 
 TEST_F(FetcherTest, ANewLeaderConfirmsTheEndOfThePartition) {

@@ -5,6 +5,7 @@
 
 #include <memory>
 
+#include "absl/functional/function_ref.h"
 #include "client/rpc/channel_pool.h"
 #include "tests/client/scripted/scripted_cluster.h"
 #include "tests/client/scripted/stepped_loop.h"
@@ -23,13 +24,20 @@ class Events final : public ProduceLinkEvents {
     writable = link->Room() > 0;
   }
   void OnLinkStored(ProduceLink*, const v1::PartitionAck&) override {}
-  void OnLinkRefused(ProduceLink*, const v1::ProduceFailure&) override {}
+  void OnLinkRefused(ProduceLink*, const v1::ProduceFailure&) override {
+    ++refused;
+  }
   void OnLinkSent(ProduceLink*, uint64_t) override {}
-  void OnLinkClosed(ProduceLink*, const absl::Status&) override {}
+  void OnLinkClosed(ProduceLink*, const absl::Status&) override {
+    writable = false;
+    ++closed;
+  }
   void OnLinkSilent(ProduceLink*) override { ++silent; }
 
   bool writable = false;
   int silent = 0;
+  int refused = 0;
+  int closed = 0;
 };
 
 class ProduceLinkTest : public ::testing::Test {
@@ -64,6 +72,28 @@ class ProduceLinkTest : public ::testing::Test {
     });
   }
 
+  // Lets the time pass until `done`, which runs on the loop, returns true.
+  void PassUntil(absl::FunctionRef<bool()> done) {
+    loop_.PassUntil([this, done] {
+      bool result = false;
+      loop_.Run([&result, done] { result = done(); });
+      return result;
+    });
+  }
+
+  // Opens a stream, and writes a frame that reaches the broker only after the
+  // request timeout.
+  void WriteSlowFrame() {
+    loop_.Run([this] {
+      deps_.options.request_timeout = absl::Seconds(200);
+      link_->Open();
+    });
+    PassUntil([this] { return events_.writable; });
+    cluster_.Pause(0);
+    loop_.Run([this] { link_->Write({rpc::OutgoingBatch()}); });
+    loop_.Advance(absl::Seconds(201));
+  }
+
   SteppedLoop loop_;
   ScriptedCluster cluster_;
   Events events_;
@@ -77,13 +107,24 @@ TEST_F(ProduceLinkTest, AStreamThatIsNotReadyBecomesSilent) {
   ExpectSilenceInTime();
 }
 
+TEST_F(ProduceLinkTest, ASlowFrameGetsMoreTimeOnTheNextStream) {
+  WriteSlowFrame();
+  PassUntil([this] { return events_.closed > 0; });
+  cluster_.Resume(0);
+  WriteSlowFrame();
+  cluster_.Resume(0);
+  // The broker answers with a refusal, because the batch names no topic.
+  PassUntil([this] { return events_.refused > 0 || events_.closed > 1; });
+  loop_.Run([this] { EXPECT_GT(events_.refused, 0); });
+  cluster_.Change([](ScriptedState* state) {
+    state->mutex.AssertHeld();
+    EXPECT_EQ(state->heartbeat_asked_ms, 10'000);
+  });
+}
+
 TEST_F(ProduceLinkTest, OnlyALinkThatWaitsForAnAnswerBecomesSilent) {
   loop_.Run([this] { link_->Open(); });
-  loop_.PassUntil([this] {
-    bool writable = false;
-    loop_.Run([this, &writable] { writable = events_.writable; });
-    return writable;
-  });
+  PassUntil([this] { return events_.writable; });
   cluster_.Pause(0);
   loop_.Advance(absl::Minutes(1));
   loop_.Run([this] {

@@ -111,6 +111,8 @@ struct ScriptedState {
   std::optional<int64_t> divergence ABSL_GUARDED_BY(mutex);
   // All requests for fetch sessions, with their broker.
   std::vector<std::pair<int, v1::AddSession>> sessions ABSL_GUARDED_BY(mutex);
+  // The heartbeat interval that the last produce stream has asked for.
+  int64_t heartbeat_asked_ms ABSL_GUARDED_BY(mutex) = 0;
   // Counters.
   int64_t streams_opened ABSL_GUARDED_BY(mutex) = 0;
   int64_t frame_bytes_max ABSL_GUARDED_BY(mutex) = 0;

@@ -39,7 +39,7 @@ class ProduceTalk {
       return rpc::ToGrpc(MakeError(ErrorCode::kProtocolError, "no Open"));
     }
     acks_ = request.open().acks();
-    SayReady();
+    SayReady(request.open());
     self_.streams->Add(&live_);
     grpc::Status status = grpc::Status::OK;
     while (status.ok() && stream_->Read(&request)) {
@@ -66,12 +66,13 @@ class ProduceTalk {
     self_.state->AwaitResumed(self_.broker);
   }
 
-  void SayReady() {
+  void SayReady(const v1::ProduceOpen& open) {
     v1::ProduceStreamResponse response;
     {
       absl::MutexLock lock(&self_.state->mutex);
       self_.state->AwaitResumed(self_.broker);
       ++self_.state->streams_opened;
+      self_.state->heartbeat_asked_ms = open.heartbeat_ms();
       response.mutable_ready()->set_credit_bytes(self_.state->credit_bytes);
       response.mutable_ready()->set_heartbeat_ms(self_.state->heartbeat_ms);
     }
