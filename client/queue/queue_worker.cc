@@ -16,6 +16,7 @@
 #include "client/channels.h"
 #include "client/cluster_view.h"
 #include "client/first_contact_waiter.h"
+#include "client/rpc/transfer_timeout.h"
 #include "client/rpc/unary_call.h"
 #include "glog/logging.h"
 #include "proto/types/backoff.h"
@@ -34,6 +35,8 @@ namespace {
 // The time doubles while calls time out, because all brokers may be slow.
 constexpr absl::Duration kWorkerSilenceMin = absl::Milliseconds(400);
 constexpr absl::Duration kWorkerSilenceMax = absl::Seconds(3);
+// Stands for the lease of the queue, which the worker does not know.
+constexpr absl::Duration kWorkerLeaseAssumed = absl::Minutes(5);
 // The limit of concurrent calls, for extensions and for settlements each.
 constexpr int kSettleCallsMax = 2;
 
@@ -138,10 +141,10 @@ class ThreadedQueueWorker final : public QueueWorker {
   void OnSettled(const LeaseTable::Call& call, bool extensions,
                  const absl::StatusOr<v1::SettleResponse>& answer);
   // Calls the present broker, and changes to another one if that fails.
-  // `timeouts` counts the consecutive timeouts of this kind of call.
+  // `timeout` extends `silence` for this kind of call.
   template <typename Response, typename Request, typename Method, typename Done>
   void Call(Request request, Method method, absl::Duration wait,
-            absl::Duration silence, int* timeouts, Done done);
+            absl::Duration silence, rpc::TransferTimeout* timeout, Done done);
   void LeaveBroker(const std::string& endpoint);
 
   // Constants.
@@ -165,8 +168,12 @@ class ThreadedQueueWorker final : public QueueWorker {
   std::string endpoint_;
   int brokers_left_ = 0;
   int receive_failures_ = 0;
-  int receive_timeouts_ = 0;
-  int settle_timeouts_ = 0;
+  // The records of a Receive that has timed out return after their lease, so
+  // quick calls until then do not show that the link is fast.
+  rpc::TransferTimeout receive_timeout_{
+      rpc::TransferTimeout::kRecovery +
+      options_.lease.value_or(kWorkerLeaseAssumed)};
+  rpc::TransferTimeout settle_timeout_{absl::ZeroDuration()};
 
   // Shared by the loop and the handlers. The loop's own lock is taken later.
   mutable absl::Mutex mutex_;
@@ -309,15 +316,17 @@ void ThreadedQueueWorker::StartCalls() {
 template <typename Response, typename Request, typename Method, typename Done>
 void ThreadedQueueWorker::Call(Request request, Method method,
                                absl::Duration wait, absl::Duration silence,
-                               int* timeouts, Done done) {
+                               rpc::TransferTimeout* timeout, Done done) {
   if (endpoint_.empty()) endpoint_ = view_->AnyEndpoint();
   request.set_queue(options_.queue);
   const absl::Duration limit = options_.client.request_timeout;
   auto stub = std::make_shared<v1::Queues::Stub>(channels_->Get(endpoint_));
-  auto finish = [this, endpoint = endpoint_, timeouts,
+  auto finish = [this, endpoint = endpoint_, timeout,
+                 quick_until = clock_.Monotonic() + wait + silence,
                  done = std::move(done)](absl::StatusOr<Response> answer) {
-    if (answer.ok()) *timeouts = 0;
-    if (absl::IsDeadlineExceeded(answer.status())) ++*timeouts;
+    const absl::Duration now = clock_.Monotonic();
+    if (answer.ok()) timeout->OnTransferred(now <= quick_until, now);
+    if (absl::IsDeadlineExceeded(answer.status())) timeout->OnExpired();
     if (IsTemporaryQueueError(answer.status())) {
       options_.on_error(WithContext(
           answer.status(), absl::StrCat("a call to ", endpoint, " failed")));
@@ -326,7 +335,7 @@ void ThreadedQueueWorker::Call(Request request, Method method,
     done(std::move(answer));
   };
   rpc::CallUnary<Response>(
-      {wait + DoubledDelay({std::min(silence, limit), limit}, *timeouts),
+      {wait + std::min(timeout->Extend(silence), limit),
        /*wait_for_ready=*/false, channels_->HeaderFor(endpoint_)},
       std::move(request),
       [&](auto... arguments) { method(stub->async(), arguments...); },
@@ -360,7 +369,7 @@ void ThreadedQueueWorker::Receive(int32_t records) {
   Call<v1::ReceiveResponse>(
       std::move(request),
       [](auto* stub, auto... arguments) { stub->Receive(arguments...); },
-      options_.receive_wait, kWorkerSilenceMax, &receive_timeouts_,
+      options_.receive_wait, kWorkerSilenceMax, &receive_timeout_,
       [this,
        began = clock_.Monotonic()](absl::StatusOr<v1::ReceiveResponse> answer) {
         OnReceived(std::move(answer), began);
@@ -415,7 +424,7 @@ void ThreadedQueueWorker::Settle(LeaseTable::Call call, bool extensions) {
   Call<v1::SettleResponse>(
       std::move(request),
       [](auto* stub, auto... arguments) { stub->Settle(arguments...); },
-      absl::ZeroDuration(), silence, &settle_timeouts_,
+      absl::ZeroDuration(), silence, &settle_timeout_,
       [this, call = std::move(call),
        extensions](const absl::StatusOr<v1::SettleResponse>& answer) {
         OnSettled(call, extensions, answer);

@@ -14,6 +14,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/discovery.grpc.pb.h"
 #include "barnabas/v1/queues.grpc.pb.h"
@@ -32,6 +33,8 @@ struct QueueScript {
   int available = 0;
   int delivered = 0;
   absl::Status receive_error;
+  // The next Receive ends as if its deadline had passed.
+  bool time_out_receive = false;
   // They follow the records of each response.
   std::string appended_bytes;
   // The error of each settlement. May be empty.
@@ -44,6 +47,8 @@ struct QueueScript {
   bool ended = false;
 
   std::vector<int> records_asked;
+  // The time that the last Receive had until its deadline.
+  absl::Duration receive_time;
   // For example "0 ACCEPT", for each record of an answered settlement.
   std::vector<std::string> settled;
 
@@ -63,11 +68,15 @@ class QueueScriptBroker final : public v1::Queues::Service {
 
   std::string endpoint() const { return absl::StrCat("127.0.0.1:", port_); }
 
-  grpc::Status Receive(grpc::ServerContext*, const v1::ReceiveRequest* request,
+  grpc::Status Receive(grpc::ServerContext* context,
+                       const v1::ReceiveRequest* request,
                        v1::ReceiveResponse* response) override {
     const absl::MutexLock lock(&script_.mutex);
     if (script_.silent_broker == this) return Hang();
     script_.records_asked.push_back(request->records_max());
+    script_.receive_time = absl::FromChrono(context->deadline()) - absl::Now();
+    if (std::exchange(script_.time_out_receive, false))
+      return grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED, "scripted");
     const auto ready = [this] {
       return script_.available > 0 || !script_.receive_error.ok();
     };

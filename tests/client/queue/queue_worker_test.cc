@@ -143,6 +143,16 @@ TEST_F(QueueWorkerTest, KeepsReceivingAfterTemporaryErrors) {
   EXPECT_OK(worker->Stop());
 }
 
+TEST_F(QueueWorkerTest, EmptyResponsesDoNotShortenTheTimeOfReceive) {
+  Change([this] { script_.time_out_receive = true; });
+  const auto worker = Start(0, AcceptAll);
+  // The records of the first call would return only after their lease.
+  EXPECT_TRUE(Eventually([this] {
+    return script_.records_asked.size() >= 3 &&
+           script_.receive_time > absl::Seconds(4);
+  }));
+}
+
 TEST_F(QueueWorkerTest, AnUnknownQueueStopsTheWorker) {
   script_.receive_error = MakeError(ErrorCode::kUnknownQueue, "scripted");
   const auto worker = Start(0, AcceptAll);
