@@ -21,6 +21,7 @@ from ._errors import Error, PermissionDeniedError, UnavailableError
 from ._monitor import Monitor
 from ._partitions import TopicPartition
 from ._process import start_thread
+from ._transfer_timeout import TransferTimeout
 
 # A broker is silent if it sends no `ready` in this time, or nothing for this
 # number of its heartbeat intervals.
@@ -71,16 +72,19 @@ class ConsumeStream:
     """The thread changes the attributes under the monitor, and notifies it.
 
     It calls `on_urgent` when the application must not begin another record.
+    The streams of one client share `silence_timeout`, under the monitor.
     """
 
     def __init__(self, cluster: Cluster, monitor: Monitor, opening: Message,
                  on_urgent: Callable[[], None], delay: float,
-                 deadline: float, method: str = 'Consumer/Consume') -> None:
+                 deadline: float, silence_timeout: TransferTimeout,
+                 method: str = 'Consumer/Consume') -> None:
         self._cluster = cluster
         self._method = method
         self._monitor = monitor
         self._open = opening.open
         self._on_urgent = on_urgent
+        self._silence_timeout = silence_timeout
         # None half-closes the stream.
         self._requests: queue.SimpleQueue[Message] = queue.SimpleQueue()
         self._requests.put(opening)
@@ -191,14 +195,21 @@ class ConsumeStream:
         return self._heard_at + self._silence_max
 
     def end_if_silent(self) -> None:
-        now = time.monotonic()
-        if not self._call or now - self._heard_at <= self._silence_max:
+        now, limit = time.monotonic(), self._silence_max
+        # No large frame precedes `ready`. The longer time does not apply to
+        # `readable_until`, because the group does not wait longer.
+        if self.ready:
+            limit = self._silence_timeout.extend(limit)
+        if not self._call or now - self._heard_at <= limit:
             self._silent_since = None
         elif self._silent_since is None:
             self._silent_since = now
         elif now - self._silent_since > _CATCH_UP_S:
-            self.end(_errors.no_answer(
-                self._address, f'silent for {self._silence_max} s'))
+            with self._monitor:
+                if self.ready and not self.error:
+                    self._silence_timeout.on_expired()
+                self.end(_errors.no_answer(self._address,
+                                           f'silent for {limit} s'))
 
     def end(self, error: Error) -> None:
         with self._monitor:
@@ -282,7 +293,9 @@ class ConsumeStream:
 
     def _on_response(self, response: Message) -> None:
         now = time.monotonic()
-        if now - self._heard_at > self._silence_max:
+        quick = now - self._heard_at <= self._silence_max
+        self._silence_timeout.on_transferred(quick)
+        if not quick:
             self._caught_up_at = now + _CATCH_UP_S
         self._heard_at, self._silent_since = now, None
         kind = response.WhichOneof('frame')

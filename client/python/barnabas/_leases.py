@@ -27,6 +27,7 @@ from ._error_code import RETRIABLE, ErrorCode
 from ._errors import CommitError, Error, PermissionDeniedError
 from ._loops import CHECK_S
 from ._monitor import Monitor
+from ._transfer_timeout import RECOVERY_S, TransferTimeout
 
 LEASE_S_MIN = 1
 # Also the limit of a delay.
@@ -39,6 +40,8 @@ _WAIT_S = 1.0
 # A broker counts as silent after this time. It grows, because all may be slow.
 _SILENCE_S = 4.0
 _SILENCE_S_MAX = 12.0
+# Stands for the lease of the queue, which the worker does not know.
+_ASSUMED_LEASE_S = 300.0
 # Other workers get the records that wait behind a slow job after this time.
 _UNUSED_S_MAX = 10.0
 # The time for the last settlements of a worker that is not closed.
@@ -119,6 +122,10 @@ class Leases:
         # The broker that gets the calls. None after a failure.
         self._address: str | None = None
         self._attempt: _Attempt | None = None
+        # The records of a Receive that has timed out return after their lease.
+        # Only the receiving thread uses this.
+        self._receive_timeout = TransferTimeout(RECOVERY_S + (
+            options.lease_ms / 1000 if options.lease_ms else _ASSUMED_LEASE_S))
         # All leases whose settlement is not answered, oldest first.
         self._leases: dict[Lease, None] = {}
         self._unused: collections.deque[Lease] = collections.deque()
@@ -290,18 +297,22 @@ class Leases:
     # The threads.
 
     def _call(self, method: str, failures: int, wait: float,
-              **fields: Any) -> Message:
+              transfer: TransferTimeout, **fields: Any) -> Message:
         """Makes one attempt. After a failure, the next uses another broker."""
         timeout = wait + min(_SILENCE_S * (failures + 1), _SILENCE_S_MAX)
         address = self._address = self._address or self.cluster.find_broker(
             time.monotonic() + timeout)
+        timeout = max(timeout, wait + transfer.extend(_SILENCE_S))
+        began = time.monotonic()
         try:
             response = self.cluster.call_at(
                 address, 'Queues/' + method, timeout,
                 queue=self._options.queue, **fields)
         except Error:
+            transfer.on_call_failed(time.monotonic() - began, timeout)
             self._avoid(address)
             raise
+        transfer.on_transferred(time.monotonic() - began <= wait + _SILENCE_S)
         # This broker may be the only one that does not reach a leader.
         items = response.results if method == 'Settle' else response.errors
         if any(each.error.code in RETRIABLE for each in items):
@@ -353,7 +364,7 @@ class Leases:
     def _receive(self, attempt: _Attempt, failures: int) -> list[Message]:
         try:
             response = self._call(
-                'Receive', failures, attempt.wait,
+                'Receive', failures, attempt.wait, self._receive_timeout,
                 records_max=attempt.records_max,
                 wait_ms=math.ceil(attempt.wait * 1000),
                 lease_ms=self._options.lease_ms,
@@ -372,6 +383,8 @@ class Leases:
             try:
                 results = self._call(
                     'Settle', max(lease.failures for lease in due), 0,
+                    # Settlements are small, so they need no further time.
+                    TransferTimeout(),
                     settlements=[{'token': lease.delivery.token, **sent}
                                  for lease, sent in due.items()]).results
                 errors = [_error_of(*each)

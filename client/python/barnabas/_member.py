@@ -24,6 +24,7 @@ from ._errors import CommitError, Error, UnavailableError
 from ._loops import CHECK_S, Source, Step
 from ._partitions import TopicPartition
 from ._producer import Output, ProducerCore
+from ._transfer_timeout import TransferTimeout
 
 # How often a part of a frame is reported. Otherwise an application that needs
 # more than handling_timeout for a frame would get the same one forever.
@@ -123,6 +124,7 @@ class Member(Source):
         self.paused: set[TopicPartition] = set()
         self._paused_at_broker: set[TopicPartition] = set()
 
+        self._silence_timeout = TransferTimeout()
         # The frame of the cursor, and the number of its reported records.
         self._frame: Frame | None = None
         self._reported = 0
@@ -202,7 +204,8 @@ class Member(Source):
                 alive.check_at = 0.0
         self.connection.stream = ConsumeStream(
             self.connection.cluster, self.monitor, self._opening, on_urgent,
-            backoff(self._failures) if self._failures else 0, self._give_up_at)
+            backoff(self._failures) if self._failures else 0, self._give_up_at,
+            self._silence_timeout)
         return self.connection.stream
 
     async def _on_stream_ended(self, stream: ConsumeStream,

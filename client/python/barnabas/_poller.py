@@ -25,6 +25,7 @@ from ._errors import (
     UnavailableError,
 )
 from ._loops import CHECK_S, Source, Step
+from ._transfer_timeout import TransferTimeout
 
 # How long a leader waits for new records, and how much longer it may take.
 _WAIT_S = 1.0
@@ -65,7 +66,10 @@ class _Poll:
     # The requested offset of each partition.
     offsets: dict[int, int]
     future: Any
-    overdue_at: float
+    started_at: float
+    # The seconds for which the leader may wait for records.
+    wait: float
+    timeout: float
     ended_at: float = math.inf
 
 
@@ -81,6 +85,9 @@ class Poller(Source):
         # Empty until `open`.
         self._partitions: dict[int, _Partition] = {}
         self._polls: dict[int, _Poll] = {}
+        # The time for the answers of each leader.
+        self._timeouts: dict[int, TransferTimeout] = collections.defaultdict(
+            TransferTimeout)
         # FetchedPartition messages that the loop has not begun.
         self._arrived: collections.deque[Message] = collections.deque()
         # Other threads replace it, under the monitor.
@@ -271,18 +278,21 @@ class Poller(Source):
                 due[each.leader].append(number)
         for leader, numbers in due.items():
             if route := self.cluster.route(leader):
-                self._polls[leader] = self._start_poll(*route, numbers)
+                self._polls[leader] = self._start_poll(leader, *route, numbers)
             else:
                 delay = min(delay, 0.002)
         self.cluster.check_routes()
         return delay
 
-    def _start_poll(self, address: str, routing: int,
+    def _start_poll(self, leader: int, address: str, routing: int,
                     numbers: list[int]) -> _Poll:
         partitions = [self._partitions[number] for number in numbers]
         wait = _WAIT_S if all(each.caught_up for each in partitions) else 0
-        timeout = wait + _ANSWER_S * min(
-            max(each.failures for each in partitions) + 1, 15)
+        # A leader that reports an error may also need more time.
+        failures = max(each.failures for each in partitions)
+        timeout = wait + max(_ANSWER_S * min(failures + 1, 15),
+                             self._timeouts[leader].extend(_ANSWER_S))
+        started_at = time.monotonic()
         offsets = {number: self._partitions[number].offset
                    for number in numbers}
         future = self.cluster.start(address, 'Consumer/Poll', {
@@ -290,8 +300,7 @@ class Poller(Source):
             'partitions': [{'partition': number, 'begin': {'offset': offset}}
                            for number, offset in offsets.items()],
             'wait_ms': int(wait * 1000), 'routing': routing}, timeout)
-        poll = _Poll(address, offsets, future,
-                     time.monotonic() + timeout + OVERDUE_S)
+        poll = _Poll(address, offsets, future, started_at, wait, timeout)
         # The future keeps its callback. A cycle would keep the answer in memory
         # until the next collection.
         monitor, weak_poll = self.monitor, weakref.ref(poll)
@@ -306,7 +315,8 @@ class Poller(Source):
 
     def _collect_answers(self) -> None:
         for leader, poll in list(self._polls.items()):
-            if not poll.future.done() and time.monotonic() < poll.overdue_at:
+            seconds = min(poll.ended_at, time.monotonic()) - poll.started_at
+            if not poll.future.done() and seconds < poll.timeout + OVERDUE_S:
                 continue
             del self._polls[leader]
             # A seek or another leader may have moved a partition meanwhile.
@@ -315,9 +325,12 @@ class Poller(Source):
             try:
                 answer = self.cluster.answer_of(poll.future, poll.address, 0)
             except Error as error:
+                self._timeouts[leader].on_call_failed(seconds, poll.timeout)
                 for partition in asked.values():
                     self._on_failure(partition, error)
             else:
+                self._timeouts[leader].on_transferred(
+                    seconds <= poll.wait + _ANSWER_S)
                 for fetched in answer.partitions:
                     if fetched.partition in asked:
                         self._on_fetched(asked[fetched.partition], fetched,

@@ -32,6 +32,7 @@ from ._partitions import Partitioner, check_partitioner
 from ._records import Cursor, Record
 from ._registrar import Registrar
 from ._tls import Tls
+from ._transfer_timeout import TransferTimeout
 
 # A slow loop reports its progress at this interval, also within a frame.
 _REPORT_S = 0.1
@@ -106,6 +107,7 @@ class _ProcessorCore:
 
     def _forget_stream(self) -> None:
         self._stream: ConsumeStream | None = None
+        self._silence_timeout = TransferTimeout()
         # The rest of the first frame of the stream. Bytes are the prefix of a
         # schema that the next record needs.
         self._records: Iterator[_Held | bytes] = iter(())
@@ -279,7 +281,7 @@ class _ProcessorCore:
                     self._cluster, self._monitor, self._opening, lambda: None,
                     backoff(failures) if failures else 0,
                     failing_since + self._reconnect_timeout,
-                    'Transactions/Process')
+                    self._silence_timeout, 'Transactions/Process')
                 stream.end_if_silent()
             if error := stream.error:
                 self._forget_stream()
