@@ -93,4 +93,20 @@ absl::StatusOr<CancelCall> LeaderConnections::Call(
   };
 }
 
+absl::Duration LeaderConnections::PollTimeout() {
+  absl::MutexLock lock(&mutex_);
+  return poll_timeout_.Extend(kPollTimeout);
+}
+
+void LeaderConnections::OnPollExpired(absl::Duration timeout) {
+  absl::MutexLock lock(&mutex_);
+  // Polls that expire together count once.
+  if (timeout >= poll_timeout_.Extend(kPollTimeout)) poll_timeout_.OnExpired();
+}
+
+void LeaderConnections::OnPollEnded(absl::Duration time) {
+  absl::MutexLock lock(&mutex_);
+  poll_timeout_.OnTransferred(time <= kPollTimeout, clock_->Monotonic());
+}
+
 }  // namespace barnabas::broker

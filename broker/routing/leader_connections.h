@@ -3,7 +3,8 @@
 //
 // A connection carries a limited number of calls, and its server closes it if
 // too many are cancelled (client/serving/connection_guard.h). This class stays
-// within both limits, whatever the clients of the broker do. Thread-safe.
+// within both limits, whatever the clients of the broker do. It also keeps the
+// timeout of polls, which grows on a slow link. Thread-safe.
 #ifndef BARNABAS_BROKER_ROUTING_LEADER_CONNECTIONS_H_
 #define BARNABAS_BROKER_ROUTING_LEADER_CONNECTIONS_H_
 
@@ -22,6 +23,7 @@
 #include "absl/time/time.h"
 #include "broker/routing/broker_channels.h"
 #include "client/rpc/channel_pool.h"
+#include "client/rpc/transfer_timeout.h"
 #include "storage/env/clock.h"
 
 namespace barnabas::broker {
@@ -46,6 +48,13 @@ class LeaderConnections {
                                   google::protobuf::Message* response,
                                   std::function<void(absl::Status)> done);
 
+  // The time that leaders get to answer the first round of a poll.
+  absl::Duration PollTimeout();
+  // A round has used up `timeout`, which PollTimeout has returned.
+  void OnPollExpired(absl::Duration timeout);
+  // A round has ended within its timeout, after this time.
+  void OnPollEnded(absl::Duration time);
+
   // The broker stops, so relayed calls must end.
   void Stop() { stopped_ = true; }
   bool stopped() const { return stopped_; }
@@ -53,6 +62,11 @@ class LeaderConnections {
  private:
   // One connection to each broker.
   struct Pool;
+
+  static constexpr absl::Duration kPollTimeout = absl::Seconds(10);
+  // Exceeds the longest timeout, because other polls are quick while a large
+  // response is in transit.
+  static constexpr absl::Duration kPollRecovery = absl::Minutes(10);
 
   // Returns the first pool that has room for a call, or null.
   std::shared_ptr<Pool> FindPool();
@@ -64,6 +78,7 @@ class LeaderConnections {
   // No other lock is taken while this one is held.
   absl::Mutex mutex_;
   std::vector<std::shared_ptr<Pool>> pools_ ABSL_GUARDED_BY(mutex_);
+  rpc::TransferTimeout poll_timeout_ ABSL_GUARDED_BY(mutex_){kPollRecovery};
 };
 
 }  // namespace barnabas::broker

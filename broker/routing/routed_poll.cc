@@ -182,8 +182,7 @@ class RoutedPoll : public std::enable_shared_from_this<RoutedPoll> {
     const auto round = std::make_shared<PollRound>(
         context_, caller_, items,
         std::min(deadline_,
-                 from + (kind == Round::kFirst ? RoutedCall::kPatience
-                                               : kSlowLeader)),
+                 from + (kind == Round::kFirst ? first_timeout_ : kSlowLeader)),
         local_, std::move(request), topic_.size(),
         kind == Round::kWait ? std::optional(wait_until_) : std::nullopt,
         [self = shared_from_this(), kind,
@@ -200,6 +199,7 @@ class RoutedPoll : public std::enable_shared_from_this<RoutedPoll> {
 
   void OnRound(Round kind, const std::vector<int>& entries,
                PollRound::Parts parts) {
+    if (kind == Round::kFirst) AdaptTimeout(parts);
     bool failed = false;
     std::vector<int> more;
     for (size_t i = 0; i < entries.size(); ++i) {
@@ -225,6 +225,18 @@ class RoutedPoll : public std::enable_shared_from_this<RoutedPoll> {
       return Run(Round::kMore, std::move(more));
     if (bytes_ > 0 || failed || Now() >= wait_until_) return Answer();
     Run(Round::kWait, entries);
+  }
+
+  // Gives later polls more time if a leader has not answered the first round,
+  // because it may have been sending a large batch on a slow link.
+  void AdaptTimeout(const PollRound::Parts& parts) {
+    const absl::Duration time = Now() - began_;
+    if (time < first_timeout_) return context_->leaders->OnPollEnded(time);
+    if (std::any_of(parts.begin(), parts.end(), [](const auto& part) {
+          return CodeOf(part.status()) == ErrorCode::kLeaderNotAvailable;
+        })) {
+      context_->leaders->OnPollExpired(first_timeout_);
+    }
   }
 
   // Adds the records of `part` that fit. The first one always does.
@@ -287,6 +299,8 @@ class RoutedPoll : public std::enable_shared_from_this<RoutedPoll> {
   const std::string topic_;
   const TopicId topic_id_;
   const absl::Duration deadline_;
+  const absl::Duration began_ = Now();
+  const absl::Duration first_timeout_ = context_->leaders->PollTimeout();
   const absl::Duration wait_until_;
   const LocalPoll local_;
   const ResultCallback<v1::PollResponse> done_;
