@@ -103,11 +103,11 @@ class _ProcessorCore:
         self._counts_until = 0.0
         # A weak reference to the loop that has asked for a record last.
         self._loop: Callable[[], _Loop | None] = lambda: None
+        self._silence_timeout = TransferTimeout()
         self._forget_stream()
 
     def _forget_stream(self) -> None:
         self._stream: ConsumeStream | None = None
-        self._silence_timeout = TransferTimeout()
         # The rest of the first frame of the stream. Bytes are the prefix of a
         # schema that the next record needs.
         self._records: Iterator[_Held | bytes] = iter(())

@@ -67,7 +67,8 @@ class ScriptedBroker(grpc.GenericRpcHandler):
 
     def service(self, details):
         self.headers.append(dict(details.invocation_metadata))
-        name = details.method.split('/')[-1]
+        # Process has the messages of Consume.
+        name = details.method.split('/')[-1].replace('Process', 'Consume')
         if not hasattr(self, name):
             return None
         make = (grpc.stream_stream_rpc_method_handler if name == 'Consume'

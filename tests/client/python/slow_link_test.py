@@ -56,6 +56,12 @@ class SlowLinkTest(ScriptedCase):
             transfer(context, seconds)
 
     def test_a_consumer_gets_a_slow_frame(self):
+        self.assert_gets_a_slow_frame(barnabas.Consumer)
+
+    def test_a_processor_gets_a_slow_frame(self):
+        self.assert_gets_a_slow_frame(barnabas.Processor)
+
+    def assert_gets_a_slow_frame(self, kind):
         received = threading.Event()
 
         def consume(requests, context):
@@ -68,8 +74,9 @@ class SlowLinkTest(ScriptedCase):
                 if request.done.confirm:
                     yield {'committed': {}}
         self.broker.Consume = consume
-        with barnabas.Consumer(self.broker.address, 't', group='g') as consumer:
-            self.assertEqual(7, next(iter(consumer)).offset)
+        with kind(self.broker.address, 't', group='g') as client:
+            loop = iter(client)
+            self.assertEqual(7, next(loop).offset)
             received.set()
         self.assertLess(self.attempts, ATTEMPTS_MAX)
 
