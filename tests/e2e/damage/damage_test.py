@@ -310,6 +310,27 @@ class DamageTest(unittest.TestCase):
         run('barnabas cluster health --exit-when-healthy')
         self.assertEqual(VALUES[300:], self.consume('-o start').stdout.split())
 
+    def test_a_loss_is_accepted_while_it_contains_the_durable_point(self):
+        self.fill((102,))
+        segment = self.segment_of(102)
+        run('barnabas dev kill 102')
+        try:
+            # A crash soon after the end of the first segment leaves this point.
+            file = segment.with_name('durable-point')
+            point = bytearray(file.read_bytes())
+            for slot in (0, 512):
+                struct.pack_into('>qqi', point, slot + 16, 300, 0,
+                                 segment.stat().st_size)
+                struct.pack_into('>I', point, slot + 4,
+                                 crc32c(point[slot + 8:slot + 68]))
+            file.write_bytes(point)
+            segment.unlink()
+            run(f'barnabas partition accept-loss {segment.parent} --yes')
+        finally:
+            run('barnabas dev resume 102')
+        run('barnabas cluster health --exit-when-healthy')
+        self.assertEqual(VALUES[300:], self.consume('-o start').stdout.split())
+
     def test_health_names_the_ways_out_for_a_log_that_cannot_be_opened(self):
         self.fill((102,))
         folder = self.segment_of(102).parent

@@ -18,6 +18,7 @@
 #include "storage/env/posix_file.h"
 #include "storage/log/batch_walk.h"
 #include "storage/log/checkpoint_file.h"
+#include "storage/log/durable_point.h"
 #include "storage/log/epoch_history.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
@@ -25,6 +26,7 @@
 #include "storage/log/metadata_file.h"
 #include "storage/log/missing_segment.h"
 #include "storage/log/offset_file.h"
+#include "storage/log/producer_restore.h"
 #include "storage/log/replacement_batches.h"
 #include "tools/cli/frame/outcomes.h"
 #include "tools/cli/frame/values.h"
@@ -89,11 +91,27 @@ absl::StatusOr<std::optional<record::BatchHeader>> ReadFirstHeader(
   return (*step)->header;
 }
 
-// Writes segments without records for `lost`. It begins with the last one, so
-// that the command can be repeated after an interruption.
-absl::Status FillLostOffsets(env::FileSystem* files, const std::string& folder,
-                             OffsetRange lost, int64_t now_ms) {
-  // These snapshots may have open transactions whose markers are lost.
+// After a crash, the durable point may lie in a lost segment. Recovery would
+// then refuse the new segment of that name as too short, or the journal would
+// write old batches into it.
+absl::Status MovePointPastLoss(env::FileSystem* files,
+                               const std::string& folder, Offset lost_end) {
+  bool slot_lost = false;
+  ASSIGN_OR_RETURN(const std::optional<log::DurablePoint> stored,
+                   log::DurablePointFile::Read(files, folder, &slot_lost));
+  if (!stored.has_value() || stored->segment_base >= lost_end)
+    return absl::OkStatus();
+  log::DurablePoint point;
+  // The journal's entries for the later segments must still apply.
+  point.round = stored->round + (slot_lost ? 1 : 0);
+  point.end = point.segment_base = lost_end;
+  return log::DurablePointFile::Create(files, folder, point);
+}
+
+// Removes the producer states within `lost`, because they may have open
+// transactions whose markers are lost.
+absl::Status RemoveLostProducers(env::FileSystem* files,
+                                 const std::string& folder, OffsetRange lost) {
   ASSIGN_OR_RETURN(const log::LogFiles listing,
                    log::ListLogFiles(files, folder));
   for (const Offset snapshot : listing.snapshots) {
@@ -102,6 +120,18 @@ absl::Status FillLostOffsets(env::FileSystem* files, const std::string& folder,
         files,
         log::JoinPath(folder, log::FileName(snapshot, log::kSnapshotSuffix))));
   }
+  ASSIGN_OR_RETURN(const auto first,
+                   log::ReadFirstProducers(files, folder, lost.begin));
+  if (first.empty()) return absl::OkStatus();
+  return log::WriteFirstProducers(files, folder, lost.begin, {});
+}
+
+// Writes segments without records for `lost`. It begins with the last one, so
+// that the command can be repeated after an interruption.
+absl::Status FillLostOffsets(env::FileSystem* files, const std::string& folder,
+                             OffsetRange lost, int64_t now_ms) {
+  RETURN_IF_ERROR(MovePointPastLoss(files, folder, lost.end));
+  RETURN_IF_ERROR(RemoveLostProducers(files, folder, lost));
   ASSIGN_OR_RETURN(
       const std::optional<std::string> text,
       log::ReadSmallFile(files, log::JoinPath(folder, log::kEpochFileName)));
