@@ -72,6 +72,7 @@ absl::StatusOr<v1::AlterMirrorResponse> MirrorTarget::Alter(
     scheduler_->Trace(v1::MirrorAction_Name(change.action()), " ",
                       change.topic(), " ", change.cause(),
                       result.error().message());
+    if (request.validate_only()) continue;
     if (!result.has_error() && change.action() == v1::MIRROR_ACTION_RESUME &&
         change.source_epoch() >= image::kRecoveryEpochMargin) {
       scheduler_->Count("accepted losses");
