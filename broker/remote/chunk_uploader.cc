@@ -49,7 +49,8 @@ void ChunkUploader::Tick(const image::ClusterImage& image,
   }
   if (!leads_ || !schedule_.IsDue()) return;
   const absl::Status begun = Begin(image, tiering);
-  // Health names the store then, and no attempt would replace the old cause.
+  // While the store cannot be written, no attempt runs that would replace the
+  // old finding. Health reports the store itself.
   const bool outdated =
       std::exchange(could_not_begin_, !begun.ok()) && !context_->MayWrite();
   if (!begun.ok() || !due_since_.has_value() || outdated)

@@ -35,7 +35,7 @@ namespace {
 // The time doubles while calls time out, because all brokers may be slow.
 constexpr absl::Duration kWorkerSilenceMin = absl::Milliseconds(400);
 constexpr absl::Duration kWorkerSilenceMax = absl::Seconds(3);
-// Stands for the lease of the queue, which the worker does not know.
+// The lease that the worker assumes if only the queue sets one.
 constexpr absl::Duration kWorkerLeaseAssumed = absl::Minutes(5);
 // The limit of concurrent calls, for extensions and for settlements each.
 constexpr int kSettleCallsMax = 2;

@@ -31,8 +31,8 @@ std::optional<MissingSegment> FindMissingSegment(
     const std::optional<DurablePoint>& point);
 
 // Returns the offsets between the log start and the first segment. The log
-// opens again when its start is their end. INVALID_REQUEST if there are none,
-// or if no segment is left.
+// opens again when new segments cover them, or when its start is their end.
+// INVALID_REQUEST if there are none, or if no segment is left.
 absl::StatusOr<OffsetRange> FindLostStart(env::FileSystem* files,
                                           const std::string& directory);
 

@@ -40,7 +40,7 @@ _WAIT_S = 1.0
 # A broker counts as silent after this time. It grows, because all may be slow.
 _SILENCE_S = 4.0
 _SILENCE_S_MAX = 12.0
-# Stands for the lease of the queue, which the worker does not know.
+# The lease that the worker assumes if only the queue sets one.
 _ASSUMED_LEASE_S = 300.0
 # Other workers get the records that wait behind a slow job after this time.
 _UNUSED_S_MAX = 10.0

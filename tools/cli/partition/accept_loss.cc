@@ -59,7 +59,8 @@ std::optional<SavedPartition> FindSavedPartition(env::FileSystem* files,
                         Offset(image->RemoteOf(*key).end())};
 }
 
-// When it leads, the log would hide the records of the other replicas.
+// If this replica became the leader, its gap would hide records that the other
+// replicas still have.
 absl::Status CheckIsOnlyReplica(const SavedPartition& partition) {
   if (partition.replicas == 1) return absl::OkStatus();
   return MakeError(
@@ -183,7 +184,8 @@ absl::Status RunAcceptLoss(Session& session, const std::string& folder,
   const std::optional<SavedPartition> saved =
       FindSavedPartition(&files, folder);
   if (saved.has_value() && !force) RETURN_IF_ERROR(CheckIsOnlyReplica(*saved));
-  // Batches without records must not hide the records in the object store.
+  // Batches without records must not hide the records in the object store, so
+  // the local log begins where the store ends.
   const Offset start = saved.has_value()
                            ? std::clamp(saved->remote_end, lost.begin, lost.end)
                            : lost.end;
