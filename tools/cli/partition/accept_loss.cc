@@ -40,6 +40,7 @@ struct SavedPartition {
   size_t replicas = 0;
   // The object store has the records below this offset.
   Offset remote_end;
+  bool is_internal = false;
 };
 
 std::optional<SavedPartition> FindSavedPartition(env::FileSystem* files,
@@ -56,7 +57,8 @@ std::optional<SavedPartition> FindSavedPartition(env::FileSystem* files,
   const image::PartitionState* const state = image->FindPartition(*key);
   if (state == nullptr) return std::nullopt;
   return SavedPartition{state->replicas.size(),
-                        Offset(image->RemoteOf(*key).end())};
+                        Offset(image->RemoteOf(*key).end()),
+                        image->FindTopic(key->topic)->IsInternal()};
 }
 
 // If this replica became the leader, its gap would hide records that the other
@@ -184,20 +186,24 @@ absl::Status RunAcceptLoss(Session& session, const std::string& folder,
   const std::optional<SavedPartition> saved =
       FindSavedPartition(&files, folder);
   if (saved.has_value() && !force) RETURN_IF_ERROR(CheckIsOnlyReplica(*saved));
+  // No mirror copies an internal topic, and coordinators must see its loss.
+  const bool is_internal = saved.has_value() && saved->is_internal;
   // Batches without records must not hide the records in the object store, so
   // the local log begins where the store ends.
-  const Offset start = saved.has_value()
+  const Offset start = saved.has_value() && !is_internal
                            ? std::clamp(saved->remote_end, lost.begin, lost.end)
                            : lost.end;
   const std::string offsets = absl::StrCat("offsets ", lost.begin.value(),
                                            " to ", lost.end.value() - 1);
-  session.WarnDespiteQuiet(
-      saved.has_value()
-          ? "a mirror of this cluster keeps its copy of these records until "
-            "they expire or are trimmed; save them from there"
-          : "the broker's saved metadata does not show the partition, so the "
-            "log start must move, which a mirror of this cluster copies as a "
-            "trim; to avoid this, first start and stop the broker once");
+  if (!is_internal) {
+    session.WarnDespiteQuiet(
+        saved.has_value()
+            ? "a mirror of this cluster keeps its copy of these records until "
+              "they expire or are trimmed; save them from there"
+            : "the broker's saved metadata does not show the partition, so "
+              "the log start must move, which a mirror of this cluster copies "
+              "as a trim; to avoid this, first start and stop the broker once");
+  }
   RETURN_IF_ERROR(session.Confirm(absl::StrCat(
       "give up the ", offsets, ", which must be on no other replica")));
   const bool dry = !session.flags().writes.dry_run.empty();
