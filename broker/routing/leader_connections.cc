@@ -2,6 +2,7 @@
 
 #include <grpcpp/generic/generic_stub.h>
 
+#include <algorithm>
 #include <cstdint>
 
 #include "absl/strings/str_cat.h"
@@ -95,7 +96,7 @@ absl::StatusOr<CancelCall> LeaderConnections::Call(
 
 absl::Duration LeaderConnections::PollTimeout() {
   absl::MutexLock lock(&mutex_);
-  return poll_timeout_.Extend(kPollTimeout);
+  return std::min(poll_timeout_.Extend(kPollTimeout), kPollTimeoutMax);
 }
 
 void LeaderConnections::OnPollExpired(absl::Duration timeout) {

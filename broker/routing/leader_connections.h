@@ -64,6 +64,8 @@ class LeaderConnections {
   struct Pool;
 
   static constexpr absl::Duration kPollTimeout = absl::Seconds(10);
+  // A leader that cannot be reached delays the polls of its topics this long.
+  static constexpr absl::Duration kPollTimeoutMax = absl::Seconds(40);
   // Exceeds the longest timeout, because other polls are quick while a large
   // response is in transit.
   static constexpr absl::Duration kPollRecovery = absl::Minutes(10);

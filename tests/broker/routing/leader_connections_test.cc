@@ -15,6 +15,8 @@ TEST(LeaderConnectionsTest, PollsThatExpireTogetherDoubleTheTimeoutOnce) {
   leaders.OnPollExpired(first);
   leaders.OnPollExpired(first);
   EXPECT_EQ(leaders.PollTimeout(), 2 * first);
+  for (int i = 0; i < 9; ++i) leaders.OnPollExpired(leaders.PollTimeout());
+  EXPECT_EQ(leaders.PollTimeout(), 4 * first);
 }
 
 TEST(LeaderConnectionsTest, QuickPollsDoNotShortenTheTimeOfASlowOne) {
