@@ -29,7 +29,7 @@ STAGES = {
     'Kubernetes, starting': (40, 0),
     'Kubernetes': (240, 0),
     # Part of this build runs beside the five stages above.
-    'sanitize, building': (0, 170),
+    'sanitize, building': (0, 400),
     'sanitize': (30, 80),
 }
 # The mean time to compile a unit of tools/bazel/bundles, and any other file.
@@ -110,6 +110,9 @@ class Estimate:
                    self._busy_seconds / (self._earlier_slowness or 1))
 
     def slowness(self) -> float:
+        # This build mostly waits for other stages, so its speed says nothing.
+        if self._stage == 'sanitize, building':
+            return self._earlier_slowness or 1
         assumed = _ASSUMED_WORK * (self._earlier_slowness or 1)
         return (assumed + self._busy_seconds) / (
             _ASSUMED_WORK + self._finished_work + self._begun_work())

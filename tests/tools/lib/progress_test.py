@@ -29,6 +29,12 @@ class ProgressTest(unittest.TestCase):
             self.assertAlmostEqual(whole - now, estimate.measured_rest(now),
                                    delta=whole / 10 + seconds)
 
+    def test_waiting_at_low_priority_does_not_count_as_slowness(self):
+        estimate = Estimate('sanitize, building', [], 2, 1)
+        estimate.observe(0, status(range(20)))
+        estimate.observe(2400, status(range(4, 20)))
+        self.assertLess(estimate.measured_rest(2400), 10 * UNIT_SECONDS)
+
     def test_queue_does_not_count_before_the_headers_are_ready(self):
         estimate = Estimate('programs', [], 2, 0)
         estimate.observe(1, 'Precompiling rpc.h\n' + status([1]))
