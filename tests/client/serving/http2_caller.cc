@@ -152,8 +152,11 @@ bool Http2Caller::Send(std::string_view bytes) {
     } else {
       if (Now() - moved > kStuck) return false;
       pollfd waiting{descriptor_, POLLOUT, 0};
-      if (reads_) waiting.events |= POLLIN;
+      waiting.events |= reads_ ? POLLIN : POLLRDHUP;
       poll(&waiting, 1, 100);
+      // A server that has discarded its input closes without a reset, so a
+      // caller that does not read would notice nothing for minutes.
+      cut_ = (waiting.revents & POLLRDHUP) != 0;
     }
     if (reads_) Drain();
   }
