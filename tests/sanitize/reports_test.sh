@@ -24,7 +24,7 @@ detached=(bash -c 'cd /; setsid --wait "$@" &> /dev/null; true' - "$program")
 expect 0 '^$' "${detached[@]}" none
 expect 2 '^$' "$program" unknown
 if [ "$sanitizer" = address ]; then
-  expect 1 'heap-buffer-overflow.*faulty_program.cc' "${detached[@]}" address
+  expect 1 'heap-buffer-overflow.* in main ' "${detached[@]}" address
   expect 1 'detected memory leaks' "${detached[@]}" leak
   expect 1 'signed integer overflow' "${detached[@]}" undefined
 else

@@ -10,6 +10,15 @@ LEVELS = ["fast", "small", "test"]
 # can write wrong unwind tables for them, which breaks exceptions and stack traces.
 _SMALL_OPTIONS = ["-Oz", "-mllvm", "-enable-machine-outliner=never"]
 
+# Tests catch no exceptions, and the code that would clean up after one takes a
+# fifth of their compilation. An exception still fails its test.
+_TEST_OPTIONS = select({
+    "@rules_cc//cc/pch:optimised": ["-fignore-exceptions"],
+    "@rules_cc//cc/pch:sanitized": ["-fignore-exceptions", "-mllvm", "-asan-stack=0"],
+    "@rules_cc//cc/pch:sanitized_with_libraries": [],
+    "//conditions:default": [],
+})
+
 # With -c opt, Bazel compiles a source with and without -fPIC, but a precompiled
 # header fits only one of the two.
 _PIC_OPTIONS = select({
@@ -65,7 +74,7 @@ def level_options(layer, level):
       The options for the attribute copts.
     """
     if level == "test":
-        return _PIC_OPTIONS + ["-O0", "-U_FORTIFY_SOURCE"]
+        return _PIC_OPTIONS + ["-O0", "-U_FORTIFY_SOURCE"] + _TEST_OPTIONS
     return _PIC_OPTIONS + select({
         "@rules_cc//cc/pch:optimised": _SMALL_OPTIONS if level == "small" else [],
         "//conditions:default": [],
