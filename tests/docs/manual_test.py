@@ -74,7 +74,8 @@ def reference() -> list[str]:
 
 
 def chosen_pages() -> list[str]:
-    left_out = set(ROTATING) - set(rotation.share(ROTATING))
+    # Another target follows the README and the tutorial.
+    left_out = {README, TUTORIAL, *ROTATING} - set(rotation.share(ROTATING))
     return [page for page in guides() + reference()
             if can_run(page) and page not in left_out]
 

@@ -19,7 +19,7 @@ if line.startswith('info'):
 if sys.argv[1].endswith('-sanitize'):
     line = 'second ' + line
 if line.startswith('query'):
-    sys.exit()
+    sys.exit(print('//p0\n//p1\n//p2\n//p3') if 'cc_binary' in line else None)
 with open(os.environ['HOME'] + '/calls', 'a') as calls:
     print(line, file=calls)
 if os.environ.get('WAIT_AT', '\n') in line:
@@ -52,6 +52,8 @@ class StagesTest(unittest.TestCase):
         self.versions.parent.mkdir(parents=True)
         self.versions.write_text('installed')
         (self.root / 'calls').touch()
+        (self.root / 'tests/harness').mkdir(parents=True)
+        (self.root / 'tests/harness/seed.txt').write_text('6\n')
         self.set_system('bookworm')
         self.server = self.enterContext(subprocess.Popen(
             'cat', stdin=subprocess.PIPE, start_new_session=True))
@@ -113,6 +115,15 @@ class StagesTest(unittest.TestCase):
         self.assertEqual(['build', 'test', 'test'],
                          [call.split()[0] for call in self.calls()])
 
+    def test_tree_that_was_linted_is_not_linted_again(self):
+        self.assertEqual((0, '4 passed, 0 failed'),
+                         self.result('--full', BARNABAS_LINTED='1'))
+        self.assertNotIn('filters=lint', str(self.calls()))
+
+    def test_seed_chooses_the_benchmarks_that_are_compiled(self):
+        self.result('--full')
+        self.assertRegex(self.calls()[1], r'-- //\.\.\. -//p1 -//p2$')
+
     def test_jobs_limit_the_compilers(self):
         self.result('--jobs', '7', '//a')
         self.assertIn('--local_cpu_resources=7 ', self.calls()[0])
@@ -120,10 +131,11 @@ class StagesTest(unittest.TestCase):
     def test_long_tier_runs_all_cases_and_all_checks(self):
         self.assertEqual((0, '5 passed, 0 failed'),
                          self.result('--long', 'rotated', 'address'))
-        self.assertIn('=rotates --test_env=BARNABAS_ALL_CASES', self.calls()[1])
-        for call in self.calls()[2:4]:
+        self.assertRegex(self.calls()[0], '^build .* //tests/bench:all')
+        self.assertIn('=rotates --test_env=BARNABAS_ALL_CASES', self.calls()[2])
+        for call in self.calls()[3:5]:
             self.assertRegex(call, 'BARNABAS_PACKAGES.*BARNABAS_ALL_CASES')
-        for call in self.calls()[4:]:
+        for call in self.calls()[5:]:
             self.assertIn('--config=sanitize_all', call)
 
     def test_mirrors_continue_with_the_next_source_after_a_failure(self):
