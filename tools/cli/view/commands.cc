@@ -28,6 +28,7 @@
 #include "tools/cli/view/dead_letters.h"
 #include "tools/cli/view/view_history.h"
 #include "tools/cli/view/view_publisher.h"
+#include "tools/cli/view/view_sender.h"
 
 namespace barnabas::cli {
 namespace {
@@ -131,9 +132,11 @@ class ViewRunner {
       if (session_.interrupt().Raised()) break;
       if (const char* hint = HintForSource(status))
         return WithHint(status, hint);
-      if (!MayPass(status) ||
-          session_.clock().Monotonic() - advanced_at_ > patience)
-        return status;
+      const absl::Duration stalled =
+          session_.clock().Monotonic() - advanced_at_;
+      if (!MayPass(status) || stalled > patience) return status;
+      // The view has just created this topic, so a short wait is normal.
+      if (WaitsForNewTopic(status) && stalled < absl::Seconds(10)) continue;
       if (status != std::exchange(reported_, status))
         access_.warn(absl::StrCat(status.message(), "; trying again"));
     } while (!session_.interrupt().WaitFor(absl::Milliseconds(500)));

@@ -32,18 +32,23 @@ constexpr char kViewHeader[] = "barnabas.view";
 // same rows.
 constexpr size_t kPublishedBytesMax = 512 * kKiB;
 constexpr size_t kPublishedRecordBytes = 48;
+constexpr char kNewTopicHint[] =
+    "start the view again when all brokers know the topic";
 
 // A broker may learn of a new topic some time after its creation.
 absl::Status RetryIfUnknown(const absl::Status& status) {
   const ErrorCode code = CodeOf(status);
   return code == ErrorCode::kUnknownTopic || absl::IsAlreadyExists(status)
              ? MakeError(ErrorCode::kBrokerNotAvailable,
-                         AsStd(status.message()),
-                         "start the view again when all brokers know the topic")
+                         AsStd(status.message()), kNewTopicHint)
              : status;
 }
 
 }  // namespace
+
+bool WaitsForNewTopic(const absl::Status& status) {
+  return HintOf(status) == kNewTopicHint;
+}
 
 ViewSender::ViewSender(ViewFile* file, std::string name, Queue queue)
     : file_(*file),

@@ -21,6 +21,9 @@
 
 namespace barnabas::cli {
 
+// Whether a sender has failed because a broker does not know its topic yet.
+bool WaitsForNewTopic(const absl::Status& status);
+
 class ViewSender {
  public:
   struct Queue {
