@@ -5,6 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/backoff.h"
 #include "proto/types/error.h"
+#include "proto/types/offsets_topic.h"
+#include "storage/log/lost_start.h"
 
 namespace barnabas::broker {
 namespace {
@@ -62,6 +64,8 @@ void LogOpener::Open(const std::shared_ptr<Partition>& partition,
       [this, partition, high_watermark, round, failures] {
         log::LogConfig config = partition->settings().log;
         config.opens_damaged = partition->damage().gives_up();
+        config.lost_start_max = log::LostStartMax(
+            IsInternalTopic(partition->topic()), partition->remote().end);
         auto log = deps_.directory->OpenLog(partition->key(),
                                             partition->topic(), config);
         if (!log.ok()) {

@@ -62,9 +62,13 @@ absl::StatusOr<std::optional<Agreement>> CompareFollower(
        .log_end = now.log_end,
        .tombstone_floor = tombstone_floor},
       EndOfEpochFor(*log, now.remote, follower.last_epoch));
+  // After a loss, such a follower may still have to learn the tombstone floor.
+  const bool is_empty_within = follower.last_epoch == kNoLeaderEpoch &&
+                               begin <= follower.log_end &&
+                               follower.log_end <= now.log_end;
   // The follower needs evicted records. It decides where it begins instead.
   const bool evicted =
-      now.log_start < now.local_start &&
+      now.log_start < now.local_start && !is_empty_within &&
       comparison.result == replica::LogComparison::Result::kRestart;
   if (now.remote.HasRecords() && begin <= now.remote.end && evicted) {
     answer->mutable_restart()->set_remote_end(

@@ -11,6 +11,7 @@
 #include <optional>
 
 #include "proto/types/flush_mode.h"
+#include "proto/types/offsets.h"
 #include "proto/types/units.h"
 #include "storage/record/batch_header.h"
 
@@ -73,6 +74,9 @@ struct LogConfig {
   // The log opens although durable batches are damaged, if it can restore its
   // producers and epochs. The caller then gives these batches up.
   bool opens_damaged = false;
+  // If such a log has lost its first segments, its start moves at most to this
+  // offset. See lost_start.h.
+  Offset lost_start_max{0};
   CompactionConfig compaction;
   // Whether the records of every produced batch are checked.
   bool validates = true;

@@ -18,6 +18,7 @@
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/log_files.h"
+#include "storage/log/lost_start.h"
 #include "storage/log/offset_file.h"
 
 namespace barnabas::log {
@@ -32,7 +33,7 @@ class LostBytes {
   LostBytes(env::FileSystem* files, std::string directory)
       : files_(files), directory_(std::move(directory)) {}
 
-  absl::Status Mark();
+  absl::Status Mark(Offset lost_start_max, int64_t now_ms);
 
  private:
   // Returns the base of the first segment that recovery will check itself.
@@ -53,11 +54,11 @@ class LostBytes {
   LogFiles listing_;
 };
 
-absl::Status LostBytes::Mark() {
+absl::Status LostBytes::Mark(Offset lost_start_max, int64_t now_ms) {
   const auto stored = ReadOffsetFile(files_, directory_, kLogStartFileName);
   if (CodeOf(stored.status()) != ErrorCode::kCorruptLog)
     RETURN_IF_ERROR(stored.status());
-  const Offset start = stored.value_or(std::nullopt).value_or(Offset(0));
+  Offset start = stored.value_or(std::nullopt).value_or(Offset(0));
   ASSIGN_OR_RETURN(listing_, ListLogFiles(files_, directory_));
   ASSIGN_OR_RETURN(const Offset sealed_end, MarkBelowPoint(start));
   ASSIGN_OR_RETURN(listing_, ListLogFiles(files_, directory_));
@@ -68,10 +69,22 @@ absl::Status LostBytes::Mark() {
       RETURN_IF_ERROR(MarkAfterSegment({bases[i - 1], bases[i]}));
   }
   RETURN_IF_ERROR(files_->SyncDirectory(directory_));
-  if (stored.ok() && bases.front() <= start) return absl::OkStatus();
-  LOG(WARNING) << "The log " << directory_ << " now begins at offset "
-               << bases.front() << ", because it has no earlier segment";
-  return WriteOffsetFile(files_, directory_, kLogStartFileName, bases.front());
+  if (!stored.ok() || (!stored->has_value() && bases.front() > start)) {
+    ASSIGN_OR_RETURN(const std::optional<Offset> first,
+                     StartOfStoredEpochs(files_, directory_));
+    // A log that has never deleted records has no such file.
+    start = std::min(first.value_or(stored.ok() ? start : bases.front()),
+                     bases.front());
+    LOG(WARNING) << "The log " << directory_ << " has no usable file "
+                 << kLogStartFileName << ", and begins at offset " << start;
+    RETURN_IF_ERROR(
+        WriteOffsetFile(files_, directory_, kLogStartFileName, start));
+  }
+  if (bases.front() <= start) return absl::OkStatus();
+  LOG(WARNING) << "The log " << directory_ << " gives up the offsets [" << start
+               << ", " << bases.front() << "), whose segments are missing";
+  return GiveUpLostStart(files_, directory_, {start, bases.front()},
+                         lost_start_max, now_ms);
 }
 
 absl::StatusOr<Offset> LostBytes::MarkBelowPoint(Offset log_start) {
@@ -159,9 +172,9 @@ absl::Status LostBytes::Extend(Offset base, int64_t size) {
 
 }  // namespace
 
-absl::Status MarkLostBytes(env::FileSystem* files,
-                           const std::string& directory) {
-  return LostBytes(files, directory).Mark();
+absl::Status MarkLostBytes(env::FileSystem* files, const std::string& directory,
+                           Offset lost_start_max, int64_t now_ms) {
+  return LostBytes(files, directory).Mark(lost_start_max, now_ms);
 }
 
 }  // namespace barnabas::log

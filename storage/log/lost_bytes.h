@@ -1,23 +1,24 @@
 // Prepares a log whose files are missing or too short for its repair.
 //
 // Zeros are written where durable batches are missing. They are ordinary damage
-// then: readers and followers stop there, and the repair replaces them. If the
-// first segments are missing, the log start moves to the next one. No intact
-// batch is changed. Call it before recovery, and only after an operator has
-// given up the damage. It can be interrupted and repeated. Errors are those of
-// the disk.
+// then: readers and followers stop there, and the repair replaces them. Missing
+// first segments are given up at once (lost_start.h). No intact batch is
+// changed. Call it before recovery, and only after an operator has given up the
+// damage. It can be interrupted and repeated. Errors are those of the disk.
 #ifndef BARNABAS_STORAGE_LOG_LOST_BYTES_H_
 #define BARNABAS_STORAGE_LOG_LOST_BYTES_H_
 
+#include <cstdint>
 #include <string>
 
 #include "absl/status/status.h"
+#include "proto/types/offsets.h"
 #include "storage/env/file.h"
 
 namespace barnabas::log {
 
-absl::Status MarkLostBytes(env::FileSystem* files,
-                           const std::string& directory);
+absl::Status MarkLostBytes(env::FileSystem* files, const std::string& directory,
+                           Offset lost_start_max, int64_t now_ms);
 
 }  // namespace barnabas::log
 

@@ -76,6 +76,7 @@ struct RecoveryOptions {
   int64_t first_round = 0;
   // See LogConfig.
   bool opens_damaged = false;
+  Offset lost_start_max{0};
 };
 
 absl::StatusOr<RecoveredLog> Recover(const RecoveryOptions& options);

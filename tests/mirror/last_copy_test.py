@@ -42,30 +42,42 @@ class LastCopyTest(unittest.TestCase):
         self.assertIn('the offsets 0 to 3 of partition 0',
                       mirror.call('recopy', 'again --yes'))
 
-    def test_a_loss_that_the_source_accepts_is_not_copied(self):
+    def check_loss_is_not_copied(self, topic, while_down, afterwards=()):
+        """The source loses its first segment, and runs these commands."""
         node, = self.old.ids
         others = set(self.old.data(node).iterdir())
-        self.source.create_topic('lost', segment_bytes=2**20)
+        self.source.create_topic(topic, segment_bytes=2**20)
         # Each record needs a segment of its own.
         for _ in range(3):
-            self.source.send('lost', [{'value': 'x' * 600000}])
+            self.source.send(topic, [{'value': 'x' * 600000}])
         folder, = set(self.old.data(node).glob('*-0')) - others
-        mirror = self.copy('lost')
+        mirror = self.copy(topic)
         self.old.kill(node)
         try:
             min(folder.glob('*.log')).unlink()
-            self.old.barnabas(f'partition accept-loss {folder} --yes')
+            for command in while_down:
+                self.old.barnabas(f'{command} {folder} --yes')
         finally:
             self.old.resume(node)
+        for command in afterwards:
+            self.old.barnabas(f'{command} --yes')
         self.old.barnabas('cluster health --exit-when-healthy')
-        self.source.send('lost', numbered(1))
+        self.source.send(topic, numbered(1))
         mirror.call('run', '-e')
         self.assertEqual([1, 2, 3],
-                         [each.offset for each in self.old.records('lost')])
+                         [each.offset for each in self.old.records(topic)])
         self.assertEqual([0, 1, 2, 3],
-                         [each.offset for each in self.new.records('lost')])
+                         [each.offset for each in self.new.records(topic)])
         self.assertIn('offset 0: the source has no such committed record',
                       mirror.call('verify', fails=True))
+
+    def test_a_loss_that_the_source_accepts_is_not_copied(self):
+        self.check_loss_is_not_copied('lost', ['partition accept-loss'])
+
+    def test_a_loss_in_an_unclean_election_is_not_copied(self):
+        self.check_loss_is_not_copied('unclean', [], [
+            'partition elect unclean:0 --unclean',
+            "cluster confirm-loss 'topic unclean'"])
 
     def test_only_expired_input_is_trimmed_before_its_output_is_copied(self):
         self.source.create_topic('job-in', retention_ms=-1)

@@ -7,6 +7,8 @@
 #include <optional>
 
 #include "broker/remote/eviction.h"
+#include "storage/log/format.h"
+#include "storage/log/offset_file.h"
 #include "storage/remote/manifest.h"
 #include "tests/broker/replication/copying_cluster.h"
 #include "tests/support/matchers.h"
@@ -122,6 +124,26 @@ TEST_F(EvictedLogTest, ATrimEndsIfFollowersHaveEvictedMore) {
   });
   cluster_.RunFor(2 * PartitionAcks::kWaitMax);
   EXPECT_EQ(trimmed, absl::OkStatus());
+}
+
+TEST_F(EvictedLogTest, AFollowerLearnsATombstoneFloorAboveTheRemoteEnd) {
+  Produce(1);
+  cluster_.Isolate(3, true);
+  Produce(2);
+  CommitManifest();
+  EvictOn(1);
+  Produce(3);
+  // A log that has given up lost segments has such a floor.
+  const Offset floor = cluster_.FactsOf(1).log_end;
+  cluster_.Kill(1);
+  ASSERT_OK(log::WriteOffsetFile(cluster_.FilesOf(1),
+                                 "d/" + cluster_.key().ToString(),
+                                 log::kTombstoneFloorFileName, floor));
+  cluster_.Start(1);
+  cluster_.Isolate(3, false);
+  cluster_.RunFor(absl::Minutes(1));
+  EXPECT_EQ(cluster_.FactsOf(3).tombstone_floor, floor);
+  EXPECT_EQ(cluster_.FactsOf(3).log_end, floor);
 }
 
 TEST_F(EvictedLogTest, AFailedRestartLeavesNoMarkAboveTheLog) {

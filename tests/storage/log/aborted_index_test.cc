@@ -421,6 +421,7 @@ TEST_P(LostSegmentTest, OtherSegmentsStayAndNoAbortedRecordIsRead) {
   });
   ASSERT_NO_FATAL_FAILURE(Reopen(/*clean=*/true, /*damaged=*/true));
   ASSERT_NO_FATAL_FAILURE(GiveUpDamage());
+  EXPECT_EQ(log_->facts().log_start, Offset(0));
   const std::vector<std::string> kept = Committed();
   EXPECT_THAT(kept, testing::IsSupersetOf(expected));
   EXPECT_THAT(kept, testing::Each(testing::Ne("aborted")));
@@ -435,6 +436,19 @@ TEST_P(LostSegmentTest, OtherSegmentsStayAndNoAbortedRecordIsRead) {
 }
 
 using DeletedSegmentTest = LostSegmentTest;
+
+TEST_F(DeletedSegmentTest, ALostFirstSegmentLeavesTheLaterIndexesInUse) {
+  Fill();
+  ASSERT_OK(log_->Close());
+  log_.reset();
+  ASSERT_OK(RemoveSegmentFiles(&files_, "log", Offset(0)));
+  const std::vector<Offset> before = ListLogFiles(&files_, "log")->snapshots;
+  ASSERT_NO_FATAL_FAILURE(Reopen(/*clean=*/true, /*damaged=*/true));
+  // Recovery removes the snapshots whose indexes are not complete.
+  ASSERT_FALSE(before.empty());
+  EXPECT_THAT(ListLogFiles(&files_, "log")->snapshots,
+              testing::Contains(before.back()));
+}
 
 TEST_F(DeletedSegmentTest, AnOpenLogWritesItsFilesAgain) {
   Fill();

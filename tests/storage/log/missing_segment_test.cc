@@ -4,7 +4,10 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <vector>
 
+#include "storage/log/format.h"
+#include "storage/log/lost_start.h"
 #include "storage/log/verify.h"
 #include "tests/storage/log/recovery_fixture.h"
 
@@ -18,6 +21,32 @@ class MissingSegmentTest : public RecoveryFixture {
       if (name.find(part) == std::string::npos) continue;
       ASSERT_OK(files_.RemoveFile("log/" + name));
     }
+  }
+
+  // Opens the log as after an unclean election, and then in the usual way.
+  void ExpectGivenUp(Offset lost_end, Offset start_max, Offset start) {
+    PartitionLog::Options options = OptionsOn(&files_, &clock_);
+    options.config.opens_damaged = true;
+    options.config.lost_start_max = start_max;
+    ASSERT_OK(PartitionLog::Open(options));
+    ASSERT_OK_AND_ASSIGN(const auto log, Open());
+    EXPECT_EQ(log->facts().log_start, start);
+    // Followers that end among the lost offsets must begin again.
+    if (start < lost_end) EXPECT_EQ(log->facts().tombstone_floor, lost_end);
+    ASSERT_OK_AND_ASSIGN(const auto kept, ReadAll(*log));
+    int64_t records = 0;
+    for (const StoredBatch& batch : kept)
+      records += record::BatchHeader::Parse(batch.bytes)->record_count;
+    EXPECT_EQ(records, Distance(lost_end, batches_.back().next));
+    EXPECT_TRUE(VerifyLog(&files_, "log")->IsUndamaged());
+  }
+
+  Offset LoseTwoSegments() {
+    Fill(40, /*close=*/true);
+    const std::vector<Offset> bases = ListLogFiles(&files_, "log")->segments;
+    for (const Offset base : {bases.at(0), bases.at(1)})
+      EXPECT_OK(RemoveSegmentFiles(&files_, "log", base));
+    return bases.at(2);
   }
 
   void ExpectDamaged(const std::string& cause) {
@@ -44,6 +73,45 @@ TEST_F(MissingSegmentTest, ATrimmedLogWithoutItsFirstSegmentIsDamaged) {
   EXPECT_TRUE(VerifyLog(&files_, "log")->IsUndamaged());
   ASSERT_OK(RemoveSegmentFiles(&files_, "log", second));
   ExpectDamaged("is missing");
+}
+
+TEST_F(MissingSegmentTest, ALogThatGivesUpItsFirstSegmentsKeepsItsStart) {
+  ExpectGivenUp(LoseTwoSegments(), Offset(0), Offset(0));
+}
+
+TEST_F(MissingSegmentTest, TheStartMovesPastTheLostRecordsOfTheStore) {
+  ExpectGivenUp(LoseTwoSegments(), LostStartMax(false, Offset(3)), Offset(3));
+}
+
+TEST_F(MissingSegmentTest, TheStartOfAnInternalTopicMovesPastItsLoss) {
+  const Offset lost_end = LoseTwoSegments();
+  ExpectGivenUp(lost_end, LostStartMax(true, Offset(0)), lost_end);
+}
+
+TEST_F(MissingSegmentTest, TheStartStaysWithoutTheDurablePointAndTheEpochs) {
+  const Offset lost_end = LoseTwoSegments();
+  RemoveFilesWith(kDurablePointFileName);
+  RemoveFilesWith(kEpochFileName);
+  ExpectGivenUp(lost_end, Offset(0), Offset(0));
+}
+
+TEST_F(MissingSegmentTest, TheStartStaysIfItsFileIsDamaged) {
+  const Offset lost_end = LoseTwoSegments();
+  Overwrite("log/log-start", 0, "damaged");
+  ExpectGivenUp(lost_end, Offset(0), Offset(0));
+}
+
+TEST_F(MissingSegmentTest, TheEpochsTellTheStartIfItsFileIsMissing) {
+  Fill(40, /*close=*/true);
+  const Offset start = ListLogFiles(&files_, "log")->segments[2];
+  {
+    ASSERT_OK_AND_ASSIGN(const auto log, Open());
+    ASSERT_OK(log->AdvanceStart(start));
+    ASSERT_OK(log->Close());
+  }
+  ASSERT_OK(Open());
+  RemoveFilesWith(kLogStartFileName);
+  ExpectGivenUp(start, Offset(0), start);
 }
 
 TEST_F(MissingSegmentTest, EpochsShowRecordsThatTheDurablePointLacks) {
