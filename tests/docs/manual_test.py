@@ -2,7 +2,8 @@
 
     manual_test.py BARNABAS BROKER CONTROLLER [PAGE…]
 
-Without a page, it follows all pages that have commands.
+Without a page, it follows the pages that have commands, except for the README
+and the tutorial.
 """
 
 import compileall

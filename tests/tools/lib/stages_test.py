@@ -119,6 +119,8 @@ class StagesTest(unittest.TestCase):
         self.assertEqual((0, '4 passed, 0 failed'),
                          self.result('--full', BARNABAS_LINTED='1'))
         self.assertNotIn('filters=lint', str(self.calls()))
+        self.assertEqual((0, '2 passed, 0 failed'),
+                         self.result(BARNABAS_LINTED='1'))
 
     def test_seed_chooses_the_benchmarks_that_are_compiled(self):
         self.result('--full')

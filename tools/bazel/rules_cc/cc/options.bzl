@@ -14,6 +14,8 @@ _SMALL_OPTIONS = ["-Oz", "-mllvm", "-enable-machine-outliner=never"]
 # fifth of their compilation. An exception still fails its test.
 _TEST_OPTIONS = select({
     "@rules_cc//cc/pch:optimised": ["-fignore-exceptions"],
+    "//conditions:default": [],
+}) + select({
     "@rules_cc//cc/pch:sanitized": ["-fignore-exceptions", "-mllvm", "-asan-stack=0"],
     "@rules_cc//cc/pch:sanitized_with_libraries": [],
     "//conditions:default": [],
