@@ -95,19 +95,26 @@ class LogRedo {
     return absl::OkStatus();
   }
 
+  // No power cut leaves a hole below the durable point. The segment is damaged
+  // then, and the entries of later segments may have been acknowledged.
+  void OnHoleAt(int64_t position) {
+    ended_ |= std::pair(base_, position) >= durable_;
+  }
+
   absl::Status WriteOrFail(bool sync) {
     const std::string bytes = std::exchange(bytes_, {});
     if (bytes.empty() && !(sync && unsynced_)) return absl::OkStatus();
     const std::string path = JoinPath(directory_, FileName(base_, kLogSuffix));
     if (position_ > 0 && !files_->Exists(path)) {
-      ended_ = true;
+      OnHoleAt(0);
       return absl::OkStatus();
     }
     ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
                      files_->Open(path, env::OpenMode::kCreate));
     ASSIGN_OR_RETURN(const int64_t size, file->Size());
-    ended_ |= size < position_;
-    if (!ended_ && !bytes.empty()) {
+    if (size < position_) {
+      OnHoleAt(size);
+    } else if (!ended_ && !bytes.empty()) {
       const std::string_view parts[] = {bytes};
       RETURN_IF_ERROR(file->WriteAt(position_, parts));
       position_ += std::ssize(bytes);

@@ -7,7 +7,8 @@
 // An entry is left out if its folder is gone, if the log is durable or trimmed
 // past it, or if the folder has another era or is an older copy
 // (durable_point.h). An entry behind a hole was never acknowledged, and ends
-// the replay of its log.
+// the replay of its log. If the hole is below the durable point, the replay
+// continues with the next segment.
 //
 // A log that cannot be written stays pending, and the journal must be kept
 // until it is replayed or removed. A damaged or missing journal leaves the file

@@ -11,9 +11,13 @@
 #include <utility>
 
 #include "storage/log/checkpoint_file.h"
+#include "storage/log/file_names.h"
+#include "storage/log/format.h"
 #include "storage/log/journal_link.h"
 #include "storage/log/journal_replay.h"
 #include "storage/log/log_directory.h"
+#include "storage/log/lost_start.h"
+#include "storage/log/missing_segment.h"
 #include "tests/storage/log/log_fixture.h"
 #include "tests/support/batches.h"
 #include "tests/support/fault_files.h"
@@ -330,6 +334,31 @@ TEST_F(JournalTest, TheRepairOfADamagedDurablePointKeepsTheSyncedBatches) {
   config_.opens_damaged = true;
   EXPECT_EQ(End(0), 2);
   EXPECT_OK(directory_->StartJournal());
+}
+
+TEST_F(JournalTest, ALostSegmentCostsNoBatchOfTheNextOne) {
+  config_.segment_bytes = 4 * std::ssize(support::SimpleBatch(1));
+  for (const int32_t i : {0, 1}) {
+    Store(i, 2);
+    Checkpoint(i);
+    Store(i, 5);
+  }
+  CutPower();
+  const auto first = [](int32_t index) {
+    return JoinPath(Folder(index), FileName(Offset(0), kLogSuffix));
+  };
+  ASSERT_OK(files_->RemoveFile(first(0)));
+  ASSERT_OK(
+      files_->Open(first(1), env::OpenMode::kReadWrite).value()->Truncate(10));
+  Start();
+  ASSERT_OK(files_->RemoveFile(first(1)));
+  for (const int32_t i : {0, 1}) {
+    ASSERT_OK_AND_ASSIGN(const OffsetRange lost,
+                         FindLostStart(files_.get(), Folder(i)));
+    EXPECT_EQ(lost.end, Offset(4));
+    ASSERT_OK(GiveUpLostStart(files_.get(), Folder(i), lost, Offset(0), 0));
+    EXPECT_EQ(End(i), 7) << i;
+  }
 }
 
 TEST_F(JournalTest, DamageBeforeTheLastRoundIsReportedUntilItIsCleared) {
