@@ -7,12 +7,8 @@
 #include "storage/log/checkpoint_file.h"
 
 namespace barnabas::broker {
-namespace {
 
-constexpr const char* kManifestFileNames[] = {"remote-manifest",
-                                              "remote-manifest-2"};
-
-}  // namespace
+using remote::kManifestFileNames;
 
 std::string ManifestCopy::Directory() const {
   return context_->data_dir + "/" + partition_->key().ToString();

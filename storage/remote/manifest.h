@@ -32,6 +32,11 @@ namespace barnabas::remote {
 // With 256 chunks each, these are about a million chunks.
 inline constexpr size_t kPagesMax = 4096;
 
+// A replica keeps the committed manifest and the newest proposed one in these
+// files beside its log, in any order.
+inline constexpr const char* kManifestFileNames[] = {"remote-manifest",
+                                                     "remote-manifest-2"};
+
 // A chunk or a page. It begins where the one before it ends.
 struct ManifestEntry {
   Offset end;

@@ -42,7 +42,8 @@ class LastCopyTest(unittest.TestCase):
         self.assertIn('the offsets 0 to 3 of partition 0',
                       mirror.call('recopy', 'again --yes'))
 
-    def check_loss_is_not_copied(self, topic, while_down, afterwards=()):
+    def check_loss_is_not_copied(self, topic, while_down, afterwards=(),
+                                 also_lost=()):
         """The source loses its first segment, and runs these commands."""
         node, = self.old.ids
         others = set(self.old.data(node).iterdir())
@@ -55,6 +56,8 @@ class LastCopyTest(unittest.TestCase):
         self.old.kill(node)
         try:
             min(folder.glob('*.log')).unlink()
+            for name in also_lost:
+                (folder.parent / name).unlink()
             for command in while_down:
                 self.old.barnabas(f'{command} {folder} --yes')
         finally:
@@ -73,6 +76,10 @@ class LastCopyTest(unittest.TestCase):
 
     def test_a_loss_that_the_source_accepts_is_not_copied(self):
         self.check_loss_is_not_copied('lost', ['partition accept-loss'])
+
+    def test_a_loss_without_saved_metadata_is_not_copied(self):
+        self.check_loss_is_not_copied('unsaved', ['partition accept-loss'],
+                                      also_lost=['cluster-metadata'])
 
     def test_a_loss_in_an_unclean_election_is_not_copied(self):
         self.check_loss_is_not_copied('unclean', [], [

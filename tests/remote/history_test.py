@@ -270,6 +270,31 @@ class FaultsTest(SharedCluster):
         self.assertEqual(numbers(1, 1001), nodes.lines('lost'))
         nodes.cli('cluster confirm-loss --all --yes')
 
+    def test_an_accepted_loss_hides_no_uploaded_records(self):
+        nodes = self.nodes
+        nodes.cli(f'topic create gap -p 1 -r 1 {TIERED} -c segment.ms=1s')
+        node = nodes.partitions('gap')[0]['partition']['leader']
+        folder = nodes.data(node) / (
+            nodes.ask('topic describe gap')['id'] + '-0')
+        for end in ('1', '2'):
+            nodes.cli('produce gap', feed=f'{end}\n')
+            nodes.wait_for('a chunk', lambda end=end: end == nodes.partitions(
+                'gap')[0].get('remoteEnd'))
+        nodes.stop(node)
+        min(folder.glob('*.log')).unlink()
+        (nodes.data(node) / 'cluster-metadata').unlink()
+        refused = nodes.run(f'barnabas partition accept-loss {folder} --yes',
+                            check=False)
+        nodes.start(node)
+        self.assertIn('--unclean', refused.stderr)
+        nodes.wait_for('a leader', lambda: nodes.run(
+            'barnabas partition elect gap:0 --unclean --yes --timeout 3s; '
+            'barnabas topic offsets gap --timeout 3s',
+            check=False).returncode == 0)
+        self.assertEqual(['1', '2'], nodes.lines('gap'))
+        nodes.cli('cluster confirm-loss --all --yes')
+        nodes.cli('topic delete gap --yes')
+
     def test_many_readers_stay_within_the_cache(self):
         nodes = self.nodes
         nodes.cli(f'topic create wide -p 1 -r 1 {EVICTING} -c flush=os')

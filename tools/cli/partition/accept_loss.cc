@@ -6,15 +6,21 @@
 #include <string>
 #include <system_error>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "metadata/image/snapshot_bytes.h"
 #include "proto/types/error.h"
+#include "proto/types/internal_topics.h"
 #include "proto/types/status_macros.h"
+#include "proto/types/text.h"
 #include "storage/env/posix_file.h"
+#include "storage/log/checkpoint_file.h"
+#include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/lost_start.h"
 #include "storage/log/metadata_file.h"
 #include "storage/log/missing_segment.h"
+#include "storage/remote/manifest.h"
 #include "tools/cli/frame/outcomes.h"
 #include "tools/cli/frame/values.h"
 #include "tools/cli/partition/commands.h"
@@ -27,7 +33,6 @@ struct SavedPartition {
   size_t replicas = 0;
   // The object store has the records below this offset.
   Offset remote_end;
-  bool is_internal = false;
 };
 
 std::optional<SavedPartition> FindSavedPartition(env::FileSystem* files,
@@ -44,8 +49,40 @@ std::optional<SavedPartition> FindSavedPartition(env::FileSystem* files,
   const image::PartitionState* const state = image->FindPartition(*key);
   if (state == nullptr) return std::nullopt;
   return SavedPartition{state->replicas.size(),
-                        Offset(image->RemoteOf(*key).end()),
-                        image->FindTopic(key->topic)->IsInternal()};
+                        Offset(image->RemoteOf(*key).end())};
+}
+
+absl::StatusOr<bool> HasInternalTopic(env::FileSystem* files,
+                                      const std::string& folder) {
+  ASSIGN_OR_RETURN(
+      const std::optional<std::string> text,
+      log::ReadSmallFile(
+          files, log::JoinPath(folder, log::kPartitionMetadataFileName)));
+  return std::ranges::any_of(kInternalTopics, [&](const InternalTopic& topic) {
+    return absl::StrContains(
+        text.value_or(""),
+        absl::StrCat("\ntopic_name: ", AsAbsl(topic.name), "\n"));
+  });
+}
+
+// The saved metadata may be missing or outdated. A gap from `begin` on would
+// then hide records that the object store has.
+absl::Status CheckNotUploaded(env::FileSystem* files, const std::string& folder,
+                              Offset begin) {
+  for (const char* const name : remote::kManifestFileNames) {
+    ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
+                     log::ReadSmallFile(files, log::JoinPath(folder, name)));
+    if (!bytes.has_value()) continue;
+    const auto manifest = remote::DecodeManifest(*bytes);
+    if (manifest.ok() && manifest->end <= begin) continue;
+    return MakeError(
+        ErrorCode::kInvalidRequest,
+        "nothing was changed: the object store may have some of these records, "
+        "and the broker's saved metadata does not show which",
+        "start the broker, and run barnabas partition elect TOPIC:PARTITION "
+        "--unclean, which keeps the uploaded records");
+  }
+  return absl::OkStatus();
 }
 
 // If this replica became the leader, its gap would hide records that the other
@@ -80,22 +117,18 @@ absl::Status RunAcceptLoss(Session& session, const std::string& folder,
   const std::optional<SavedPartition> saved =
       FindSavedPartition(&files, folder);
   if (saved.has_value() && !force) RETURN_IF_ERROR(CheckIsOnlyReplica(*saved));
-  const bool is_internal = saved.has_value() && saved->is_internal;
-  const Offset start =
-      saved.has_value()
-          ? std::clamp(log::LostStartMax(is_internal, saved->remote_end),
-                       lost.begin, lost.end)
-          : lost.end;
+  ASSIGN_OR_RETURN(const bool is_internal, HasInternalTopic(&files, folder));
+  const Offset remote_end = saved.has_value() ? saved->remote_end : Offset(0);
+  const Offset start = std::clamp(log::LostStartMax(is_internal, remote_end),
+                                  lost.begin, lost.end);
+  if (start < lost.end)
+    RETURN_IF_ERROR(CheckNotUploaded(&files, folder, start));
   const std::string offsets = absl::StrCat("offsets ", lost.begin.value(),
                                            " to ", lost.end.value() - 1);
   if (!is_internal) {
     session.WarnDespiteQuiet(
-        saved.has_value()
-            ? "a mirror of this cluster keeps its copy of these records until "
-              "they expire or are trimmed; save them from there"
-            : "the broker's saved metadata does not show the partition, so "
-              "the log start must move, which a mirror of this cluster copies "
-              "as a trim; to avoid this, first start and stop the broker once");
+        "a mirror of this cluster keeps its copy of these records until "
+        "they expire or are trimmed; save them from there");
   }
   RETURN_IF_ERROR(session.Confirm(absl::StrCat(
       "give up the ", offsets, ", which must be on no other replica")));
