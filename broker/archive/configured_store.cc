@@ -32,10 +32,17 @@ absl::StatusOr<std::unique_ptr<ConfiguredStore>> ConfiguredStore::Open(
     return opened;
   }
   const v1::NodeRemote& remote = config.remote();
-  ASSIGN_OR_RETURN(const auto address,
-                   object::BucketAddress::Parse(remote.url(), remote.endpoint(),
-                                                remote.region()));
-  ASSIGN_OR_RETURN(opened->http_, object::StartHttpClient({remote.ca_file()}));
+  ASSIGN_OR_RETURN(
+      const auto address,
+      object::BucketAddress::Parse(remote.url(), remote.endpoint(),
+                                   remote.region(), remote.addressing()));
+  ASSIGN_OR_RETURN(const auto proxy, object::ParseProxy(remote.proxy()));
+  ASSIGN_OR_RETURN(
+      const auto encryption,
+      object::EncryptionHeaders(remote.sse(), remote.sse_kms_key_id()));
+  ASSIGN_OR_RETURN(
+      opened->http_,
+      object::StartHttpClient({.ca_file = remote.ca_file(), .proxy = proxy}));
   opened->loop_ = std::make_unique<env::ThreadEventLoop>(
       env::ThreadEventLoop::Options{.clock = clock, .name = "store"});
   object::KeySourceOptions source{
@@ -47,9 +54,9 @@ absl::StatusOr<std::unique_ptr<ConfiguredStore>> ConfiguredStore::Open(
         text.substr(text.find('=') + 1);
   }
   ASSIGN_OR_RETURN(const object::KeySource keys, object::MakeKeySource(source));
-  opened->store_ = std::make_unique<object::S3Store>(
-      object::S3Store::Options{address, keys, opened->http_.get(),
-                               opened->loop_.get(), env::RandomSeed()});
+  opened->store_ = std::make_unique<object::S3Store>(object::S3Store::Options{
+      address, keys, opened->http_.get(), opened->loop_.get(),
+      env::RandomSeed(), encryption});
   return opened;
 }
 

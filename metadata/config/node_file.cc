@@ -29,6 +29,17 @@ constexpr int32_t kSchemasPort = 8081;
 constexpr int32_t kVerbosityMax = 9;
 constexpr std::string_view kVariablePrefix = "BARNABAS_CFG_";
 
+// An error may quote the password in remote.proxy.
+std::string WithoutLogins(std::string text) {
+  for (size_t at = text.find("://"); at != std::string::npos;
+       at = text.find("://", at + 1)) {
+    const size_t end = text.rfind('@', text.find("://", at + 1));
+    if (end != std::string::npos && end > at)
+      text.replace(at + 3, end - at - 3, "***");
+  }
+  return text;
+}
+
 // Collects errors, which contain the file name and the key.
 class Faults {
  public:
@@ -42,7 +53,11 @@ class Faults {
     if (list_.empty()) return absl::OkStatus();
     std::string text;
     if (list_.size() > 1) text = absl::StrCat(list_.size(), " faults: ");
-    absl::StrAppend(&text, absl::StrJoin(list_, "; "));
+    absl::StrAppend(
+        &text, absl::StrJoin(list_, "; ",
+                             [](std::string* out, const std::string& fault) {
+                               out->append(WithoutLogins(fault));
+                             }));
     return MakeError(
         ErrorCode::kInvalidNodeFile, text,
         AsStd(absl::StrCat("correct the file, or set the keys ", "to ",
@@ -336,7 +351,8 @@ void CheckRemote(const v1::NodeRemote& remote, Faults& faults) {
         "\"remote.url\" must be s3://BUCKET/PREFIX or the path of a folder; "
         "the URL of a server belongs in \"remote.endpoint\"");
   } else if (!(remote.endpoint() + remote.region() + remote.credentials() +
-               remote.ca_file())
+               remote.ca_file() + remote.proxy() + remote.addressing() +
+               remote.sse() + remote.sse_kms_key_id())
                   .empty()) {
     faults.Add(
         "\"remote\" has settings of a bucket, but \"remote.url\" does not "

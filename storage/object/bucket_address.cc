@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -22,6 +23,27 @@ bool ConsistsOf(std::string_view text, std::string_view punctuation) {
 
 absl::Status BadAddress(std::string_view cause, std::string_view hint) {
   return MakeError(ErrorCode::kInvalidNodeFile, cause, hint);
+}
+
+absl::StatusOr<bool> UsesVirtualHost(const BucketAddress& address, bool at_aws,
+                                     std::string_view addressing) {
+  // The certificate of AWS does not cover a name with dots.
+  const bool fits = ConsistsOf(address.bucket, at_aws ? "-" : "-.") &&
+                    address.bucket == absl::AsciiStrToLower(address.bucket);
+  if (addressing.empty() || addressing == "auto") return at_aws && fits;
+  if (addressing == "path") return false;
+  if (addressing != "virtual")
+    return BadAddress("remote.addressing has an unknown value",
+                      "set it to auto, path or virtual");
+  const std::string host = address.origin.substr(address.origin.rfind('/') + 1);
+  if (host.starts_with('[') ||
+      host.find_first_not_of("0123456789.:") == std::string::npos)
+    return BadAddress(
+        "remote.addressing is virtual, but remote.endpoint has an IP address",
+        "use the server's host name, or set remote.addressing to path");
+  if (fits) return true;
+  return BadAddress("the name of the bucket cannot be a part of a host name",
+                    "set remote.addressing to path");
 }
 
 }  // namespace
@@ -52,9 +74,9 @@ absl::StatusOr<HttpRequest> RequestFor(std::string_view url,
   return request;
 }
 
-absl::StatusOr<BucketAddress> BucketAddress::Parse(std::string_view url,
-                                                   std::string_view endpoint,
-                                                   std::string_view region) {
+absl::StatusOr<BucketAddress> BucketAddress::Parse(
+    std::string_view url, std::string_view endpoint, std::string_view region,
+    std::string_view addressing) {
   constexpr std::string_view kScheme = "s3://";
   while (url.ends_with('/')) url.remove_suffix(1);
   const std::string_view name =
@@ -85,16 +107,42 @@ absl::StatusOr<BucketAddress> BucketAddress::Parse(std::string_view url,
       return BadAddress("remote.endpoint has a path",
                         "remove it, and name the bucket in remote.url");
     address.origin = root.origin;
-  } else if (ConsistsOf(address.bucket, "-") &&
-             address.bucket == absl::AsciiStrToLower(address.bucket)) {
-    address.origin = absl::StrCat("https://", address.bucket, ".",
-                                  AwsHost("s3", address.region));
-    address.path.clear();
   } else {
-    // The certificate of AWS does not cover a name with dots.
     address.origin = "https://" + AwsHost("s3", address.region);
   }
+  ASSIGN_OR_RETURN(const bool in_host,
+                   UsesVirtualHost(address, endpoint.empty(), addressing));
+  if (in_host) {
+    address.origin.insert(address.origin.rfind('/') + 1, address.bucket + ".");
+    address.path.clear();
+  }
   return address;
+}
+
+absl::StatusOr<HttpProxy> ParseProxy(std::string_view url) {
+  constexpr std::string_view kScheme = "http://";
+  if (url.empty()) return HttpProxy();
+  if (url.ends_with('/')) url.remove_suffix(1);
+  std::string_view server =
+      url.starts_with(kScheme) ? url.substr(kScheme.size()) : "";
+  HttpProxy proxy;
+  if (const size_t at = server.rfind('@'); at != std::string_view::npos) {
+    proxy.login = server.substr(0, at);
+    server.remove_prefix(at + 1);
+  }
+  // Without a port, libcurl would choose 1080.
+  const size_t colon = server.rfind(':');
+  int port = 0;
+  if (!ConsistsOf(server, "-_.:[]") || colon == 0 ||
+      colon == std::string_view::npos ||
+      !absl::SimpleAtoi(AsAbsl(server.substr(colon + 1)), &port) || port < 1 ||
+      port > UINT16_MAX) {
+    return BadAddress(
+        "remote.proxy is not the address of an HTTP proxy",
+        "write it as http://HOST:PORT or http://USER:PASSWORD@HOST:PORT");
+  }
+  proxy.origin = absl::StrCat(AsAbsl(kScheme), AsAbsl(server));
+  return proxy;
 }
 
 }  // namespace barnabas::object

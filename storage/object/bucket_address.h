@@ -1,8 +1,8 @@
 // BucketAddress: where the requests for the objects of a store go.
 //
 // Without an endpoint, the bucket is at AWS and is a part of the host name.
-// With an endpoint, it is the first part of the path. Errors are
-// INVALID_NODE_FILE.
+// With an endpoint, it is the first part of the path. remote.addressing can
+// choose either form. Errors are INVALID_NODE_FILE.
 #ifndef BARNABAS_STORAGE_OBJECT_BUCKET_ADDRESS_H_
 #define BARNABAS_STORAGE_OBJECT_BUCKET_ADDRESS_H_
 
@@ -19,7 +19,8 @@ struct BucketAddress {
   // `region` may be empty.
   static absl::StatusOr<BucketAddress> Parse(std::string_view url,
                                              std::string_view endpoint,
-                                             std::string_view region);
+                                             std::string_view region,
+                                             std::string_view addressing = "");
 
   std::string bucket;
   // It is empty or ends with '/'.
@@ -37,6 +38,9 @@ std::string AwsHost(const std::string& service, const std::string& region);
 // URL, which may have a password.
 absl::StatusOr<HttpRequest> RequestFor(std::string_view url,
                                        const std::string& setting);
+
+// Parses remote.proxy, which may be empty. An error does not repeat it.
+absl::StatusOr<HttpProxy> ParseProxy(std::string_view url);
 
 }  // namespace barnabas::object
 

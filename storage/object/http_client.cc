@@ -88,7 +88,12 @@ class Transfer {
     set(CURLOPT_URL, url.c_str());
     set(CURLOPT_CUSTOMREQUEST, request_.method.c_str());
     set(CURLOPT_USERAGENT, "barnabas");
-    set(CURLOPT_PROXY, "");
+    if (!request_.bypasses_proxy) proxy_ = options.proxy.origin;
+    set(CURLOPT_PROXY, proxy_.c_str());
+    set(CURLOPT_NOPROXY, "");
+    set(CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
+    if (!proxy_.empty() && !options.proxy.login.empty())
+      set(CURLOPT_PROXYUSERPWD, options.proxy.login.c_str());
     set(CURLOPT_NOSIGNAL, 1L);
     // With HTTP/2, all downloads would share the speed of one connection.
     set(CURLOPT_HTTP_VERSION, int64_t{CURL_HTTP_VERSION_1_1});
@@ -125,6 +130,7 @@ class Transfer {
       code = curl_->easy_getinfo(handle_, CURLINFO_RESPONSE_CODE, &status);
     if (code != CURLE_OK) return done_(ErrorOf(code));
     response_.status = static_cast<int>(status);
+    if (request_.origin.starts_with("http:")) response_.proxy = proxy_;
     done_(std::move(response_));
   }
 
@@ -157,7 +163,10 @@ class Transfer {
   absl::Status ErrorOf(CURLcode code) const {
     std::string cause =
         cause_[0] == '\0' ? curl_->easy_strerror(code) : ToUtf8(cause_.data());
-    const char* hint = "check the address, and that the server runs";
+    const char* hint =
+        proxy_.empty()
+            ? "check the address, and that the server runs"
+            : "check remote.proxy, and that the proxy permits this server";
     if (code == CURLE_WRITE_ERROR) {
       cause = "the response is larger than the request permits";
     } else if (code == CURLE_PEER_FAILED_VERIFICATION ||
@@ -169,7 +178,10 @@ class Transfer {
       hint = "if the server has no TLS, begin its address with http://";
     }
     return MakeError(ErrorCode::kRemoteUnavailable,
-                     absl::StrCat(request_.origin, ": ", cause), hint);
+                     absl::StrCat(request_.origin,
+                                  proxy_.empty() ? "" : " through the proxy ",
+                                  proxy_, ": ", cause),
+                     hint);
   }
 
   const Curl* const curl_;
@@ -177,6 +189,7 @@ class Transfer {
   const HttpClient::Answered done_;
 
   CURL* const handle_ = curl_->easy_init();
+  std::string proxy_;
   curl_slist* headers_ = nullptr;
   std::array<char, CURL_ERROR_SIZE> cause_ = {};
   size_t header_bytes_ = 0;

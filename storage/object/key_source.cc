@@ -154,6 +154,7 @@ absl::StatusOr<KeySource> FromContainer(const SharedOptions& options) {
                      : ReadSecret(options, path);
     if (!token.ok()) return done(token.status());
     HttpRequest request = root;
+    request.bypasses_proxy = true;
     if (!token->empty()) request.headers["authorization"] = *token;
     Ask(options, request,
         "check that the agent runs, and that the task or pod has a role", done,
@@ -173,6 +174,7 @@ absl::StatusOr<KeySource> FromInstance(const SharedOptions& options) {
   const std::string base =
       login.path.ends_with('/') ? login.path : login.path + "/";
   login.method = "PUT";
+  login.bypasses_proxy = true;
   login.path = base + "latest/api/token";
   login.headers["x-aws-ec2-metadata-token-ttl-seconds"] = "300";
   login.body = std::make_shared<std::string>();
@@ -181,7 +183,8 @@ absl::StatusOr<KeySource> FromInstance(const SharedOptions& options) {
       const HttpRequest roles{
           .origin = login.origin,
           .path = base + "latest/meta-data/iam/security-credentials/",
-          .headers = {{"x-aws-ec2-metadata-token", token}}};
+          .headers = {{"x-aws-ec2-metadata-token", token}},
+          .bypasses_proxy = true};
       Ask(options, roles, hint, done, [=](const std::string& role) {
         HttpRequest request = roles;
         request.path += role;

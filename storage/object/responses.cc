@@ -19,7 +19,7 @@ constexpr size_t kXmlPathBytesMax = 200;
 constexpr size_t kXmlElementsMax = 100'000;
 constexpr char kCheckEndpoint[] =
     "check that remote.endpoint is the address of the S3 API, without the "
-    "bucket";
+    "bucket, and that the server supports remote.addressing";
 
 struct XmlReader {
   XML_Parser parser = nullptr;
@@ -82,7 +82,16 @@ absl::Status BadListing(const char* cause) {
 std::string HintFor(const Refusal& refusal, const HttpResponse& response,
                     const XmlElements& xml) {
   const std::string& code = refusal.code;
-  if (code == "NoSuchBucket") return "create the bucket, or correct remote.url";
+  if (code.empty() && !response.proxy.empty())
+    return absl::StrCat("check the login in remote.proxy, and that the proxy ",
+                        response.proxy, " reaches remote.endpoint");
+  if (code == "NoSuchBucket")
+    return "create the bucket, or correct remote.url or remote.addressing";
+  if (code == "SecondLevelDomainForbidden" ||
+      code == "PathStyleDomainForbidden" || code == "VirtualHostDomainRequired")
+    return "set remote.addressing to virtual";
+  if (code.starts_with("KMS."))
+    return "check remote.sse_kms_key_id, and the state of that key";
   if (code == "RequestTimeTooSkewed")
     return "correct the clock of this machine or of the store";
   if (code == "InvalidObjectState")
@@ -103,7 +112,8 @@ std::string HintFor(const Refusal& refusal, const HttpResponse& response,
     return "check the key id and the secret that remote.credentials provides";
   if (code == "AccessDenied")
     return "check the key, and allow it s3:GetObject, s3:PutObject, "
-           "s3:DeleteObject and s3:ListBucket";
+           "s3:DeleteObject and s3:ListBucket; if the bucket's policy demands "
+           "encryption, set remote.sse";
   return code.empty() && !refusal.temporary ? kCheckEndpoint
                                             : "check the state of the store";
 }

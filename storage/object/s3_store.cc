@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
@@ -45,6 +46,28 @@ std::string ChecksumHeader(std::string_view bytes) {
 
 }  // namespace
 
+absl::StatusOr<HttpHeaders> EncryptionHeaders(const std::string& method,
+                                              const std::string& key_id) {
+  if (!method.empty() && method != "AES256" && method != "aws:kms")
+    return MakeError(ErrorCode::kInvalidNodeFile,
+                     "remote.sse has an unknown value",
+                     "set it to AES256 or aws:kms");
+  HttpHeaders headers;
+  if (!method.empty()) headers["x-amz-server-side-encryption"] = method;
+  if (key_id.empty()) return headers;
+  if (method != "aws:kms")
+    return MakeError(
+        ErrorCode::kInvalidNodeFile,
+        "remote.sse_kms_key_id is set, but remote.sse does not use KMS",
+        "set remote.sse to aws:kms");
+  if (!std::all_of(key_id.begin(), key_id.end(), absl::ascii_isgraph))
+    return MakeError(ErrorCode::kInvalidNodeFile,
+                     "remote.sse_kms_key_id is not one word of ASCII",
+                     "set it to the id, the alias or the ARN of the key");
+  headers["x-amz-server-side-encryption-aws-kms-key-id"] = key_id;
+  return headers;
+}
+
 HttpRequest S3Store::RequestOf(const char* method,
                                const std::string& name) const {
   const BucketAddress& address = options_.address;
@@ -59,6 +82,8 @@ void S3Store::Put(const std::string& name, std::string bytes, Done done) {
   HttpRequest request = RequestOf("PUT", name);
   request.headers = {{"content-type", "application/octet-stream"},
                      {"x-amz-checksum-crc32c", ChecksumHeader(bytes)}};
+  request.headers.insert(options_.encryption.begin(),
+                         options_.encryption.end());
   request.body = std::make_shared<std::string>(std::move(bytes));
   const auto accept = [done](const HttpResponse& response) {
     // A web server at a wrong address may answer everything with 200.

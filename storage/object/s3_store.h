@@ -24,6 +24,11 @@
 
 namespace barnabas::object {
 
+// Returns the headers for remote.sse and remote.sse_kms_key_id, which may be
+// empty, or INVALID_NODE_FILE.
+absl::StatusOr<HttpHeaders> EncryptionHeaders(const std::string& method,
+                                              const std::string& key_id);
+
 class S3Store final : public ObjectStore {
  public:
   static constexpr int kCallsMax = 256;
@@ -39,6 +44,8 @@ class S3Store final : public ObjectStore {
     HttpClient* http = nullptr;
     env::EventLoop* loop = nullptr;
     uint64_t seed = 0;
+    // Only Put sends these headers, because S3 refuses them in a download.
+    HttpHeaders encryption = {};
   };
 
   explicit S3Store(Options options)

@@ -256,6 +256,11 @@ TEST(NodeFile, ProbesMayLeaveLoopbackWithoutInsecure) {
   EXPECT_EQ(config.listeners().http().advertised(), "127.0.0.1:80");
 }
 
+TEST(NodeFile, AFaultHidesThePasswordInAnAddress) {
+  EXPECT_THAT(NodeFileError(Controller("", {"remote.proxy=http://a:b@c@h:1"})),
+              HasSubstr("remote.proxy=http://***@h:1"));
+}
+
 TEST(NodeFile, AStrayCommaIsNamed) {
   for (const char* text : {",", "{insecure: true},\n"}) {
     EXPECT_THAT(NodeFileError(ParseBrokerNode({"broker.yaml", text, {}})),

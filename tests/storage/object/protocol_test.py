@@ -3,6 +3,7 @@
 Every address, also that of each source of keys, is a mock on loopback.
 """
 
+import base64
 import http.server
 import json
 import pathlib
@@ -66,7 +67,7 @@ class Exchange(http.server.BaseHTTPRequestHandler):
             self.end_headers()
             self.wfile.write(content.encode())
 
-    do_GET = do_PUT = do_POST = do_DELETE = answer
+    do_GET = do_PUT = do_POST = do_DELETE = do_CONNECT = answer
 
 
 class MockTest(unittest.TestCase):
@@ -146,6 +147,45 @@ class RequestTest(MockTest):
                           self.store(moved, http_proxy=other.url).get, 'a')
         self.assertEqual([], other.requests)
 
+    def test_a_proxy_gets_its_login_and_the_virtual_host(self):
+        proxy = self.mock(FOUND)
+        with bucket('http://store.invalid', addressing='virtual', no_proxy='*',
+                    proxy=proxy.url.replace('//', '//a:b@c%25@')) as store:
+            self.assertEqual(b'abc', store.get('a'))
+        request, = proxy.requests
+        self.assertEqual('GET http://history.store.invalid/a', request.line)
+        self.assertEqual(b'a:b@c%', base64.b64decode(
+            request.headers['Proxy-Authorization'].split()[1]))
+
+    def test_a_refusal_of_the_proxy_names_its_setting(self):
+        for scheme, line in ('http', 'PUT'), ('https', 'CONNECT store.invalid'):
+            self.s3 = self.mock((401, '', {}))
+            proxy = self.s3.url.replace('//', '//a:hidden@')
+            with bucket(f'{scheme}://store.invalid', proxy=proxy) as store:
+                self.assert_fails('401.*remote.proxy', 1, store.put, 'a', b'x')
+            self.assertIn(line, self.s3.requests[0].line)
+
+    def test_only_uploads_ask_for_encryption(self):
+        store = self.store(STORED, FOUND, sse='aws:kms', sse_kms_key_id='k/1')
+        store.put('a', b'x')
+        store.get('a')
+        name = 'x-amz-server-side-encryption'
+        self.assertEqual([('aws:kms', 'k/1', True), (None, None, False)], [
+            (each.headers[name], each.headers[f'{name}-aws-kms-key-id'],
+             name in each.headers['Authorization'])
+            for each in self.s3.requests])
+
+    def test_wrong_settings_are_named(self):
+        for options, cause in [
+                ({'proxy': 'http://a:hidden@proxy.invalid'}, 'HOST:PORT'),
+                ({'proxy': 'proxy.invalid:3128'}, 'http://HOST'),
+                ({'addressing': 'host'}, 'auto, path or virtual'),
+                ({'addressing': 'virtual'}, 'IP address'),
+                ({'sse': 'true'}, 'AES256 or aws:kms'),
+                ({'sse_kms_key_id': 'k'}, 'set remote.sse'),
+                ({'sse': 'aws:kms', 'sse_kms_key_id': 'k\n'}, 'one word')]:
+            self.assert_fails(cause, 0, self.store(FOUND, **options).get, 'a')
+
     def test_another_range_is_refused(self):
         for response, cause in [
                 (FOUND, 'requested range'),
@@ -204,7 +244,7 @@ class KeyTest(MockTest):
         self.file = self.folder / 'secret'
         self.file.write_text('hidden+token\n')
 
-    def store_with(self, source, *responses):
+    def store_with(self, source, *responses, **options):
         """The store accepts only the key "new"."""
         def accept(headers):
             is_new = 'Credential=new/' in headers['Authorization']
@@ -216,7 +256,7 @@ class KeyTest(MockTest):
             AWS_EC2_METADATA_SERVICE_ENDPOINT=self.issuer.url,
             AWS_CONTAINER_CREDENTIALS_FULL_URI=self.issuer.url + '/v1/key?id=1',
             AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=self.file,
-            AWS_WEB_IDENTITY_TOKEN_FILE=self.file)
+            AWS_WEB_IDENTITY_TOKEN_FILE=self.file, **options)
 
     def assert_uses_new_key(self, store):
         for _ in range(2):
@@ -267,6 +307,17 @@ class KeyTest(MockTest):
              (roles + 'broker', 'session')],
             [(each.line, each.headers['x-aws-ec2-metadata-token'])
              for each in self.issuer.requests])
+
+    def test_only_a_web_identity_is_exchanged_through_the_proxy(self):
+        key = text(json.dumps(temporary_key('new')))
+        for source, responses in [('container', [key]), ('web_identity', []),
+                                  ('instance', [text('a'), text('b'), key])]:
+            proxy = self.mock(error(403, 'AccessDenied'))
+            store = self.store_with(source, *responses, proxy=proxy.url)
+            self.assertRaisesRegex(StoreError, 'AccessDenied', store.get, 'a')
+            self.assertEqual(len(responses), len(self.issuer.requests), source)
+            self.assertIn((self.s3 if responses else self.issuer).url,
+                          proxy.requests[0].line)
 
     def test_a_failing_source_is_named_and_not_replaced(self):
         for source, response, cause in [

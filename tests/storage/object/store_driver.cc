@@ -2,6 +2,7 @@
 //
 //   store_driver FOLDER
 //   store_driver URL ENDPOINT REGION CREDENTIALS CA_FILE PATIENCE_S
+//                PROXY ADDRESSING SSE SSE_KMS_KEY_ID
 //
 // Each line of stdin is a command. Its answer is one line that begins with "ok"
 // or "error".
@@ -71,12 +72,17 @@ class Driver {
           words[0], &files_, &workers_, &clock_, env::RandomSeed()});
       return absl::OkStatus();
     }
-    if (words.size() != 6)
+    if (words.size() != 10)
       return absl::InvalidArgumentError("see the usage in the source");
-    ASSIGN_OR_RETURN(const auto address,
-                     BucketAddress::Parse(words[0], words[1], words[2]));
     ASSIGN_OR_RETURN(
-        http_, StartHttpClient({words[4], absl::Seconds(std::stoi(words[5]))}));
+        const auto address,
+        BucketAddress::Parse(words[0], words[1], words[2], words[7]));
+    ASSIGN_OR_RETURN(const auto proxy, ParseProxy(words[6]));
+    ASSIGN_OR_RETURN(const auto encryption,
+                     EncryptionHeaders(words[8], words[9]));
+    ASSIGN_OR_RETURN(
+        http_,
+        StartHttpClient({words[4], absl::Seconds(std::stoi(words[5])), proxy}));
     KeySourceOptions source{words[3], address.region, {},
                             &files_,  http_.get(),    &loop_};
     for (char** each = environ; *each != nullptr; ++each) {
@@ -86,7 +92,7 @@ class Driver {
     }
     ASSIGN_OR_RETURN(const KeySource keys, MakeKeySource(source));
     store_ = std::make_unique<S3Store>(S3Store::Options{
-        address, keys, http_.get(), &loop_, env::RandomSeed()});
+        address, keys, http_.get(), &loop_, env::RandomSeed(), encryption});
     return absl::OkStatus();
   }
 

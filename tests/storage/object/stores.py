@@ -54,6 +54,8 @@ class Store(contextlib.ExitStack):
 
 
 def bucket(endpoint, url='s3://history', region='', credentials='environment',
-           ca_file='', patience_s=120, **variables):
+           ca_file='', patience_s=120, proxy='', addressing='', sse='',
+           sse_kms_key_id='', **variables):
     return Store(url, endpoint, region, credentials, ca_file, patience_s,
+                 proxy, addressing, sse, sse_kms_key_id,
                  variables=KEY_VARIABLES | variables)
