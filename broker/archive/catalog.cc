@@ -142,11 +142,12 @@ std::string Catalog::ClusterId() const {
 
 absl::Status Catalog::CheckOwner(const image::ClusterImage& image) const {
   if (claim.empty()) {
-    return MakeError(ErrorCode::kRemoteUnavailable,
-                     "the store lacks the claim that this cluster has written, "
-                     "so it is empty or another one",
-                     "give all brokers the same remote.url; a folder must be "
-                     "shared and mounted");
+    return MakeError(
+        ErrorCode::kRemoteUnavailable,
+        "the store lacks the claim that this cluster has written (" +
+            ClaimOf(image) + "), so it is empty or another one",
+        "give all brokers the same remote.url; a folder must be "
+        "shared and mounted");
   }
   if (ClusterId() != image.cluster_id().ToString())
     return Foreign("the store belongs to cluster " + ClusterId());
@@ -159,10 +160,22 @@ absl::Status Catalog::CheckOwner(const image::ClusterImage& image) const {
       points.back().version < image.remote_store().restored_at())
     return absl::OkStatus();
   const PointName& newest = points.back();
-  if (SpanAt(image, newest.version).value_or(newest.span) != newest.span)
+  if (newest.version > image.version().value() ||
+      SpanAt(image, newest.version).value_or(newest.span) != newest.span)
     return Foreign(
         "the store has a newer state of this cluster than its metadata");
   return absl::OkStatus();
+}
+
+bool Catalog::PermitsRenewal(const std::string& point,
+                             const image::ClusterImage& image) const {
+  if (image.remote_store().read_only() ||
+      StampOf(claim).value_or(-1) >= image.remote_store().restored_at() ||
+      std::none_of(points.begin(), points.end(), [&](const PointName& each) {
+        return each.ToString() == point;
+      }))
+    return false;
+  return Catalog{ClaimOf(image), floor, {points.back()}}.CheckOwner(image).ok();
 }
 
 bool Catalog::PermitsRoot(const PointName& root,

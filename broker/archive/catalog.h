@@ -71,6 +71,10 @@ struct Catalog {
   // belongs to another cluster or history. `image` must be newer than the
   // listing.
   absl::Status CheckOwner(const image::ClusterImage& image) const;
+  // Returns true if the cluster may write its lost claim again: the store has
+  // its newest committed `point`, and no sign of a later owner.
+  bool PermitsRenewal(const std::string& point,
+                      const image::ClusterImage& image) const;
   // Whether a sweep may keep only `root` and what came after it (O5).
   bool PermitsRoot(const PointName& root, const image::ClusterImage& image,
                    Window window) const;

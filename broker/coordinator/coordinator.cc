@@ -307,7 +307,8 @@ void Coordinator::PauseTransactions(absl::Duration time,
   deps_.loop->PostAlways([this, time, done = std::move(done)] {
     transactions_.ForEach<LogRounds>(
         [time](LogRounds& each) { each.Pause(time); });
-    AwaitStoredRounds(deps_.loop->clock().Monotonic() + time, done);
+    // One round that cannot be stored must not use up the pause of all others.
+    AwaitStoredRounds(deps_.loop->clock().Monotonic() + time / 2, done);
   });
 }
 

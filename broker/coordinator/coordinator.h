@@ -96,8 +96,8 @@ class Coordinator {
   absl::Status EnsureTopic(const InternalTopic& topic = kGroupState);
 
   // Pauses the rounds of transactions for `time`, or continues them if that is
-  // zero. Calls `done` when none is being stored, or the time has passed.
-  // Thread-safe.
+  // zero. Calls `done` when none is being stored, or half of the time has
+  // passed. Thread-safe.
   void PauseTransactions(absl::Duration time, std::function<void()> done);
 
   OffsetApplier& applier() { return applier_; }

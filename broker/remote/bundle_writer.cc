@@ -3,11 +3,13 @@
 #include <glog/logging.h>
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "broker/partition/batch_verification.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/internal_topics.h"
 #include "proto/types/status_macros.h"
 #include "storage/record/batch_reader.h"
 #include "storage/record/crc32c.h"
@@ -16,6 +18,15 @@ namespace barnabas::broker {
 namespace {
 
 constexpr int64_t kBacklogChunksMax = 4;
+
+// The plain series is written first, because its holds delay eviction. Each
+// large compacted partition gets a number from kFirstOwnSeries on.
+enum BundleSeries {
+  kPlainSeries,
+  kInternalSeries,
+  kCompactedSeries,
+  kFirstOwnSeries
+};
 
 class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
  public:
@@ -26,15 +37,16 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
         release_(std::move(release)),
         reply_(std::move(reply)) {}
 
-  void Begin(const internal::v1::BundleCall& call) {
+  BundleProgress Begin(const internal::v1::BundleCall& call) {
     for (const archive::Cut& cut : call.partitions()) {
       archive::Cut* const own = &(*answer_.add_partitions() = cut);
       if (const absl::Status added = Add(own); !added.ok()) Omit(own, added);
     }
     std::stable_sort(
         parts_.begin(), parts_.end(),
-        [](const Part& a, const Part& b) { return a.owner < b.owner; });
+        [](const Part& a, const Part& b) { return a.series < b.series; });
     Continue();
+    return progress_;
   }
 
  private:
@@ -42,8 +54,7 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
     archive::Cut* cut;
     std::shared_ptr<Partition> partition;
     std::shared_ptr<const log::PartitionLog> log;
-    // The topic if it is compacted, and otherwise nil.
-    TopicId owner;
+    size_t series;
     Offset from;
     Offset tombstone_floor;
     Offset next = from;
@@ -56,7 +67,17 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
   }
 
   void Reply() {
-    CHECK(bytes_.empty()) << "O5: all pieces of the answer are uploaded";
+    if (given_up_) return reply_(NotYet("the restore point was given up"));
+    CHECK(bytes_.empty() && uploads_ == 0)
+        << "O5: all pieces of the answer are uploaded";
+    for (size_t i = 0; i < parts_.size(); ++i) {
+      const auto& pieces = parts_[i].cut->pieces();
+      if (i >= done_ ||
+          std::any_of(pieces.begin(), pieces.end(), [this](const auto& each) {
+            return failed_.contains(each.bundle());
+          }))
+        Omit(parts_[i].cut, failure_);
+    }
     auto& cuts = *answer_.mutable_partitions();
     cuts.erase(std::remove_if(
                    cuts.begin(), cuts.end(),
@@ -92,35 +113,55 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
     }
     chain.set_end(cut->end());
     chain.set_leader_epoch(cut->leader_epoch());
-    parts_.push_back({cut, partition, log,
-                      compacted ? partition->key().topic : TopicId(), from,
-                      floor});
+    size_t series = compacted ? kCompactedSeries : kPlainSeries;
+    if (FindInternalTopic(partition->topic()) != nullptr)
+      series = kInternalSeries;
+    if (compacted && bytes > context_->BundleBytes())
+      series = kFirstOwnSeries + parts_.size();
+    parts_.push_back({cut, partition, log, series, from, floor});
     return absl::OkStatus();
   }
 
   void Continue() {
+    if (filling_ || uploads_ == kBundleUploadsMax) return;
+    if (done_ < parts_.size() && failure_.ok() && !given_up_) {
+      filling_ = true;
+      return FillWhenPermitted();
+    }
+    if (uploads_ == 0) Reply();
+  }
+
+  void FillWhenPermitted() {
     const auto self = shared_from_this();
-    if (done_ == parts_.size()) return Reply();
-    if (release_({}) && context_->PostponeUpload([self] { self->Continue(); }))
+    // To wait for the limit on the rate is no stall.
+    ++*progress_;
+    if (release_({}) &&
+        context_->PostponeUpload([self] { self->FillWhenPermitted(); }))
       return;
     context_->RunOnWorker(
         [self, done = context_->On(std::bind_front(
-                   &BundleWriter::Upload, self))] { done(self->Fill()); });
+                   &BundleWriter::OnFilled, self))] { done(self->Fill()); });
   }
 
-  void Upload(const std::vector<TopicPartition>& read) {
-    if (!release_(read))
-      return reply_(NotYet("the restore point was given up"));
-    if (bytes_.empty()) return Continue();
-    internal::v1::Bundle& bundle = *answer_.add_bundles();
-    bundle.set_name(archive::BundleName(stamp_, context_->Draw()));
-    bundle.set_size(std::ssize(bytes_));
-    context_->ChargeUpload(bundle.size());
+  void OnFilled(const std::vector<TopicPartition>& read) {
+    filling_ = false;
+    given_up_ = !release_(read);
+    if (given_up_ || bytes_.empty()) return Continue();
+    const int index = answer_.bundles_size();
+    *answer_.add_bundles() = context_->BeginBundle(stamp_, std::ssize(bytes_));
+    ++uploads_;
     context_->archive().Put(
-        bundle.name(), std::exchange(bytes_, {}),
-        [self = shared_from_this()](const absl::Status& put) {
-          put.ok() ? self->Continue() : self->reply_(put);
-        });
+        answer_.bundles(index).name(), std::exchange(bytes_, {}),
+        std::bind_front(&BundleWriter::OnUploaded, shared_from_this(), index));
+    Continue();
+  }
+
+  void OnUploaded(int bundle, const absl::Status& status) {
+    --uploads_;
+    ++*progress_;
+    if (!status.ok()) failed_.insert(bundle);
+    failure_.Update(status);
+    Continue();
   }
 
   // The methods below run on a worker.
@@ -128,18 +169,20 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
   // Returns the partitions that it has finished.
   std::vector<TopicPartition> Fill() {
     CHECK_LT(done_, parts_.size()) << "a bundle begins with an unread part";
-    CHECK(bytes_.empty()) << "one bundle is in memory at a time";
+    CHECK(bytes_.empty()) << "one bundle is filled at a time";
     std::vector<TopicPartition> read;
-    const TopicId owner = parts_[done_].owner;
-    while (done_ < parts_.size() && parts_[done_].owner == owner &&
-           std::ssize(bytes_) < context_->sizes.chunk_bytes) {
+    const size_t series = parts_[done_].series;
+    while (done_ < parts_.size() && parts_[done_].series == series &&
+           std::ssize(bytes_) < context_->BundleBytes()) {
+      ++*progress_;
       Part& part = parts_[done_];
-      const bool ended = part.next.value() >= part.cut->end();
-      const absl::Status status =
-          ended ? CheckUnchanged(part)
-                : ConfirmDamage(*part.partition, AddPiece(part), part.next,
-                                kBatchBytesMax);
-      if (status.ok() && !ended) continue;
+      const Offset end(part.cut->end());
+      absl::Status status;
+      if (part.next < end)
+        status = ConfirmDamage(*part.partition, AddPiece(part), part.next,
+                               kBatchBytesMax);
+      if (status.ok() && part.next < end) continue;
+      if (status.ok()) status = CheckUnchanged(part);
       if (!status.ok())
         Omit(part.cut,
              WithContext(status, absl::StrCat(part.partition->topic(), ":",
@@ -198,7 +241,17 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
   const int64_t stamp_;
   const ReleaseRead release_;
   const RemoteReply reply_;
+  const std::shared_ptr<std::atomic<int64_t>> progress_ =
+      std::make_shared<std::atomic<int64_t>>(0);
 
+  // Only the loop uses these members.
+  bool filling_ = false;
+  bool given_up_ = false;
+  int uploads_ = 0;
+  std::set<int> failed_;
+  absl::Status failure_;
+
+  // These members belong to a worker while `filling_` is true.
   RemoteAnswer answer_;
   std::vector<Part> parts_;
   size_t done_ = 0;
@@ -208,10 +261,11 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
 
 }  // namespace
 
-void WriteBundles(RemoteContext* context, const internal::v1::BundleCall& call,
-                  ReleaseRead release, RemoteReply reply) {
-  std::make_shared<BundleWriter>(context, call.stamp(), std::move(release),
-                                 std::move(reply))
+BundleProgress WriteBundles(RemoteContext* context,
+                            const internal::v1::BundleCall& call,
+                            ReleaseRead release, RemoteReply reply) {
+  return std::make_shared<BundleWriter>(context, call.stamp(),
+                                        std::move(release), std::move(reply))
       ->Begin(call);
 }
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "broker/remote/bundle_writer.h"
 #include "metadata/config/effective.h"
 #include "proto/types/internal_topics.h"
 
@@ -103,18 +102,46 @@ RemoteAnswer CutServer::Report(const CutCall& call) {
 void CutServer::Serve(const CutCall& call, const RemoteReply& reply) {
   if (call.step() == CutCall::STEP_UNSPECIFIED) {
     if (call.attempt() == attempt_) Release();
-    return reply(RemoteAnswer());
+    if (upload_ != nullptr && upload_->attempt == call.attempt())
+      upload_ = nullptr;
+    RemoteAnswer answer;
+    answer.set_lacks_store(context_->LacksStore());
+    return reply(answer);
   }
   if (call.step() == CutCall::STEP_PAUSE)
-    return context_->pause(kPauseMax,
-                           context_->On([=, this] { reply(Report(call)); }));
+    return context_->pause(
+        std::clamp(absl::Milliseconds(call.pause_ms()), kPauseMin, kPauseMax),
+        context_->On([=, this] { reply(Report(call)); }));
   reply(Report(call));
   if (call.step() == CutCall::STEP_RESUME)
     context_->pause(absl::ZeroDuration(), [] {});
 }
 
+void CutServer::Upload::Answer() {
+  if (waiting == nullptr) return;
+  RemoteAnswer running;
+  running.set_progress(1 + *progress);
+  std::exchange(waiting, nullptr)(result.value_or(running));
+}
+
+void CutServer::AwaitUpload(const RemoteReply& reply, bool reports_progress) {
+  upload_->Answer();
+  upload_->waiting = reply;
+  if (upload_->result.has_value()) return upload_->Answer();
+  if (reports_progress)
+    context_->loop->After(kProgressDelay,
+                          [upload = upload_] { upload->Answer(); });
+}
+
 void CutServer::Serve(const internal::v1::BundleCall& call,
                       const RemoteReply& reply) {
+  if (call.polls()) {
+    if (upload_ == nullptr || upload_->attempt != call.attempt())
+      return reply(NotYet("it no longer uploads the records of the cut"));
+    if (!upload_->result.has_value() && context_->LacksStore())
+      return reply(context_->access());
+    return AwaitUpload(reply, /*reports_progress=*/true);
+  }
   const auto is_held = [this, attempt = call.attempt()] {
     return attempt == attempt_;
   };
@@ -145,11 +172,16 @@ void CutServer::Serve(const internal::v1::BundleCall& call,
     }
     return true;
   };
-  WriteBundles(context_, call, release,
-               [=, this](absl::StatusOr<RemoteAnswer> answer) {
-                 if (is_held()) Release();
-                 reply(std::move(answer));
-               });
+  upload_ = std::make_shared<Upload>();
+  upload_->attempt = call.attempt();
+  upload_->progress = WriteBundles(
+      context_, call, release,
+      [=, this, upload = upload_](absl::StatusOr<RemoteAnswer> answer) {
+        if (is_held()) Release();
+        upload->result = std::move(answer);
+        upload->Answer();
+      });
+  AwaitUpload(reply, call.wants_progress());
 }
 
 }  // namespace barnabas::broker

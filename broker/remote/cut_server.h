@@ -10,14 +10,20 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 
+#include "broker/remote/bundle_writer.h"
 #include "broker/remote/remote_context.h"
 
 namespace barnabas::broker {
 
 class CutServer {
  public:
-  static constexpr absl::Duration kPauseMax = absl::Milliseconds(250);
+  // The keeper chooses the limit of the transactions' pause in this range.
+  static constexpr absl::Duration kPauseMin = absl::Milliseconds(250);
+  static constexpr absl::Duration kPauseMax = absl::Seconds(8);
+  // A running upload reports its progress after this time.
+  static constexpr absl::Duration kProgressDelay = absl::Seconds(2);
   // A hold ends after this time without a call, unless bundles are being
   // written.
   static constexpr absl::Duration kHoldMax = absl::Seconds(20);
@@ -44,6 +50,19 @@ class CutServer {
     Offset tombstone_floor_max;
   };
 
+  // The upload of one attempt's bundles.
+  struct Upload {
+    // Gives the waiting call the result, or else the progress.
+    void Answer();
+
+    uint64_t attempt = 0;
+    BundleProgress progress;
+    // It stays until the attempt ends, because its answer may get lost.
+    std::optional<absl::StatusOr<RemoteAnswer>> result;
+    RemoteReply waiting;
+  };
+
+  void AwaitUpload(const RemoteReply& reply, bool reports_progress);
   RemoteAnswer Report(const internal::v1::CutCall& call);
   // Returns true if the partition is held now, and false without an open log.
   bool TryHold(const std::shared_ptr<Partition>& partition);
@@ -54,6 +73,7 @@ class CutServer {
   uint64_t attempt_ = 0;
   absl::Duration until_;
   std::map<TopicPartition, Hold> holds_;
+  std::shared_ptr<Upload> upload_;
 };
 
 }  // namespace barnabas::broker

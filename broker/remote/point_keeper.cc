@@ -6,13 +6,13 @@
 #include <cstdlib>
 
 #include "absl/strings/str_cat.h"
+#include "broker/remote/bundle_request.h"
 #include "metadata/config/effective.h"
 #include "metadata/config/tiering.h"
 #include "metadata/image/snapshot_bytes.h"
 #include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
-#include "proto/types/internal_topics.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/callbacks.h"
 
@@ -22,6 +22,7 @@ namespace {
 using archive::Cut;
 
 constexpr char kPointProblem[] = "the backup gets no complete restore point";
+constexpr char kBundleProblem[] = "the newest restore point is damaged";
 
 constexpr absl::Duration kSlowPoint = absl::Minutes(5);
 
@@ -41,6 +42,18 @@ bool HaveSameBundles(const archive::Point& a, const archive::Point& b) {
                     b.bundles().end(), [](const auto& x, const auto& y) {
                       return x.name() == y.name();
                     });
+}
+
+absl::Status CheckBundles(const archive::Point& point) {
+  for (const internal::v1::Bundle& each : point.bundles()) {
+    if (each.damaged())
+      return MakeError(
+          ErrorCode::kCorruptRecord,
+          each.name() + " is missing or has wrong bytes",
+          "the next restore point uploads its records again; if this finding "
+          "stays, unset remote.log.copy.disable or put the object back");
+  }
+  return absl::OkStatus();
 }
 
 std::string NameOfCut(const image::ClusterImage& image, const Cut& cut) {
@@ -75,13 +88,18 @@ void PointKeeper::Tick(bool is_keeper) {
     const int64_t complete_ms = image.remote_store().complete_ms();
     current_ms_ = complete_ms > 0 ? complete_ms : context_->WallMs();
   }
-  if (!is_keeper) return context_->Note(kPointProblem, absl::OkStatus());
+  if (!is_keeper) {
+    repack_.Reset();
+    context_->Note(kBundleProblem, absl::OkStatus());
+    return context_->Note(kPointProblem, absl::OkStatus());
+  }
   const absl::Duration interval = absl::Milliseconds(
       config::ClusterConfigOf(image).remote_point_interval_ms());
   const absl::Duration now = context_->Now();
   // `cluster restore` waits for the first point.
   const bool restores = !image.remote_store().source().empty();
-  if (!context_->MayWrite() || (failures_ == 0 && now < began_ + interval) ||
+  if (!context_->MayWrite() || !collector_.IsReady() ||
+      (failures_ == 0 && now < began_ + interval) ||
       now < ended_ + DoubledDelay(
                          {absl::Milliseconds(100),
                           std::min(interval, absl::Seconds(restores ? 1 : 10))},
@@ -96,9 +114,16 @@ void PointKeeper::Tick(bool is_keeper) {
                                        : catalog.status();
         if (!owned.ok()) return End(owned);
         abandoned_.Settle([this](const absl::Status& settled) {
-          settled.ok() ? Begin() : End(settled);
+          settled.ok() ? FindBrokers() : End(settled);
         });
       });
+}
+
+void PointKeeper::FindBrokers() {
+  users_->AskAll([this](std::vector<BrokerId> brokers) {
+    attempt_->brokers = std::move(brokers);
+    users_->IsKeeper() ? Begin() : End(NotYet("another broker is the keeper"));
+  });
 }
 
 void PointKeeper::Begin() {
@@ -126,55 +151,18 @@ void PointKeeper::Begin() {
       store.source().empty())
     return End(absl::OkStatus());
   attempt.id = context_->Draw();
-
-  Collect(internal::v1::CutCall::STEP_PAUSE);
+  collector_.Collect(attempt.id, attempt.before, attempt.brokers,
+                     std::bind_front(&PointKeeper::OnCut, this));
 }
 
-void PointKeeper::Collect(Step step) {
-  const std::vector<BrokerId> brokers = UnfencedBrokers(attempt_->before);
-  const bool last = step == internal::v1::CutCall::STEP_RESUME;
-  RemoteCall call;
-  call.mutable_cut()->set_step(step);
-  call.mutable_cut()->set_attempt(attempt_->id);
-  const auto found = std::make_shared<Cuts>();
-  const auto ask = [=, this](size_t i, const archive::Done& done) {
-    context_->Call(brokers[i], call, 0,
-                   [=, this](const absl::StatusOr<RemoteAnswer>& answer) {
-                     // Plan notices the partitions of a broker that does not
-                     // answer.
-                     if (!answer.ok()) return done(absl::OkStatus());
-                     for (const Cut& cut : answer->partitions()) {
-                       const auto* const state =
-                           attempt_->before.FindPartition(archive::KeyOf(cut));
-                       if (state != nullptr &&
-                           state->leader_epoch.value() == cut.leader_epoch())
-                         (*found)[archive::KeyOf(cut)] = cut;
-                     }
-                     done(absl::OkStatus());
-                   });
-  };
-  env::RunSteps(
-      brokers.size(), brokers.size(), ask, [=, this](const absl::Status&) {
-        if (!last) {
-          attempt_->reported.merge(*found);
-          return Collect(static_cast<Step>(step + 1));
-        }
-        const image::TopicState* const topic =
-            attempt_->before.FindTopic(kTransactionsTopic);
-        for (const auto& [key, cut] : attempt_->reported) {
-          if (topic != nullptr && key.topic == topic->id &&
-              (!found->contains(key) || found->at(key).end() != cut.end()))
-            return End(
-                NotYet("the brokers did not answer within the pause of the "
-                       "transactions"));
-        }
-        OnCut();
-      });
-}
-
-void PointKeeper::OnCut() {
+void PointKeeper::OnCut(absl::StatusOr<CutCollector::Collected> collected) {
+  if (!collected.ok()) return End(collected.status());
+  attempt_->reported = std::move(collected->cuts);
+  attempt_->lack = collected->lack;
   const absl::Status planned = Plan(attempt_->before);
-  if (!planned.ok() || (attempt_->uploads.empty() && IsUnchanged()))
+  if (!planned.ok() ||
+      (attempt_->uploads.empty() && IsUnchanged() &&
+       !(attempt_->lack.ok() && repack_.IsDue(attempt_->point))))
     return End(planned);
   context_->ProposeStore(
       attempt_->before.remote_store(),
@@ -271,7 +259,12 @@ void PointKeeper::PlanPieces(const image::PartitionState& state,
   const bool overdue =
       std::abs(attempt_->time_ms - chain.since_ms()) > lag_max_ms &&
       (grown || chain.bytes() > log_bytes);
-  const bool replaces = overdue || archive::IsWasteful(chain, log_bytes);
+  const bool damaged = std::any_of(
+      cut->pieces().begin(), cut->pieces().end(), [this](const auto& piece) {
+        return previous_->bundles(piece.bundle()).damaged();
+      });
+  const bool replaces =
+      overdue || damaged || archive::IsWasteful(chain, log_bytes);
   // Only a new leader can tell whether it has the records of the pieces.
   if (!grown && !replaces &&
       (chain.pieces() == 0 || chain.leader_epoch() == cut->leader_epoch()))
@@ -301,23 +294,24 @@ void PointKeeper::UploadBundles() {
   const auto upload = [this](size_t i, const archive::Done& done) {
     const auto& [broker, wanted] =
         *std::next(attempt_->uploads.begin(), static_cast<ptrdiff_t>(i));
-    RemoteCall call;
-    *call.mutable_bundle() = wanted;
-    call.mutable_bundle()->set_attempt(attempt_->id);
-    call.mutable_bundle()->set_stamp(attempt_->after.remote_store().version());
-    int64_t bytes = 1;
+    internal::v1::BundleCall call = wanted;
+    call.set_attempt(attempt_->id);
+    call.set_stamp(attempt_->after.remote_store().version());
+    int64_t bytes = 0;
     for (const Cut& each : wanted.partitions())
       bytes += attempt_->reported.at(archive::KeyOf(each)).chain().bytes();
-    context_->Call(
-        broker, call, bytes,
-        [this, done,
+    RequestBundles(
+        context_, broker, std::move(call), bytes,
+        [this, done, leader = broker,
          &asked = wanted](const absl::StatusOr<RemoteAnswer>& answer) {
           for (const Cut& each : asked.partitions())
             attempt_->cuts.at(archive::KeyOf(each))
                 ->set_coverage(Cut::COVERAGE_PARTIAL);
-          const absl::Status lack = answer.ok() && answer->has_omission()
-                                        ? FromProto(answer->omission())
-                                        : answer.status();
+          const absl::Status lack =
+              answer.ok() && answer->has_omission()
+                  ? WithContext(FromProto(answer->omission()),
+                                "broker " + leader.ToString())
+                  : answer.status();
           attempt_->lack.Update(lack);
           // Another attempt would leave the bundles of the other leaders
           // behind.
@@ -337,11 +331,11 @@ void PointKeeper::UploadBundles() {
   };
   env::RunSteps(attempt_->uploads.size(), attempt_->uploads.size(), upload,
                 [this](const absl::Status& status) {
-                  status.ok() ? Write() : End(status);
+                  status.ok() ? OnUploaded() : End(status);
                 });
 }
 
-void PointKeeper::Write() {
+void PointKeeper::OnUploaded() {
   Attempt& attempt = *attempt_;
   archive::Point& point = attempt.point;
   CHECK_EQ(attempt.cuts.size(), point.partitions_size())
@@ -354,6 +348,15 @@ void PointKeeper::Write() {
           SlowUploads("the uploads of " + NameOfCut(attempt.after, cut) +
                       " are far behind");
   }
+  // No sweep would delete the old bundles while the points are partial.
+  if (!attempt.lack.ok()) return Write();
+  repack_.Run(&point, attempt.after.remote_store().version(),
+              [this] { Write(); });
+}
+
+void PointKeeper::Write() {
+  Attempt& attempt = *attempt_;
+  archive::Point& point = attempt.point;
   archive::DropUnusedBundles(&point);
   CHECK(archive::IsValid(point))
       << "O5: a point keeps the bundles of its pieces";
@@ -401,11 +404,13 @@ void PointKeeper::End(const absl::Status& status) {
   failures_ = status.ok() ? 0 : failures_ + 1;
   context_->Note(kPointProblem, status.ok() ? attempt->lack : status);
   if (status.ok() && attempt->lack.ok()) current_ms_ = attempt->time_ms;
+  context_->Note(kBundleProblem, CheckBundles(*previous_),
+                 v1::HEALTH_KIND_REMOTE_DAMAGED);
   if (attempt->id == 0) return;
   RemoteCall release;
   release.mutable_cut()->set_attempt(attempt->id);
   // A broker that misses this call ends its holds by itself.
-  for (const BrokerId broker : UnfencedBrokers(attempt->before))
+  for (const BrokerId broker : attempt->brokers)
     context_->Call(broker, release, 0, [](const auto&) {});
 }
 

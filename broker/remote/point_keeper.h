@@ -1,12 +1,11 @@
 // PointKeeper: takes the points of the cluster, on the broker that is its
 // keeper.
 //
-//   1. It collects the ends of __transaction_state, whose coordinators pause.
-//   2. It collects those of __consumer_offsets, and then all others.
-//   3. It repeats step 1. Different ends show that the pause had expired.
-//   4. It commits a record, whose image shows whether a leader had changed.
-//   5. The leaders upload their bundles.
-//   6. It writes the point, and commits its name unless another one was begun.
+//   1. It leaves out the brokers that do not answer.
+//   2. It collects a cut from the others (cut_collector.h).
+//   3. It commits a record, whose image shows whether a leader had changed.
+//   4. The leaders upload their bundles, and the keeper repacks old ones.
+//   5. It writes the point, and commits its name unless another one was begun.
 //
 // Each decided transaction thus has all its records in the point, and no
 // committed offset is ahead of its input or output (O6). It runs on the loop of
@@ -20,7 +19,10 @@
 #include <string>
 
 #include "broker/remote/abandoned_points.h"
+#include "broker/remote/bundle_repack.h"
+#include "broker/remote/cut_collector.h"
 #include "broker/remote/remote_context.h"
+#include "broker/remote/store_users.h"
 
 namespace barnabas::broker {
 
@@ -29,7 +31,8 @@ class PointKeeper {
   // A point may be partial only after so many attempts have failed.
   static constexpr int kAttemptsBeforePartial = 3;
 
-  explicit PointKeeper(RemoteContext* context) : context_(context) {}
+  PointKeeper(RemoteContext* context, StoreUsers* users)
+      : context_(context), users_(users) {}
 
   // Begins a point if one is due.
   void Tick(bool is_keeper);
@@ -40,8 +43,6 @@ class PointKeeper {
   absl::Duration Age() const;
 
  private:
-  using Step = internal::v1::CutCall::Step;
-  using Cuts = std::map<TopicPartition, archive::Cut>;
   struct Attempt {
     uint64_t id = 0;
     int64_t time_ms = 0;
@@ -50,8 +51,9 @@ class PointKeeper {
     image::ClusterImage after;
     std::set<TopicId> topics;
 
-    // What the leaders have reported.
-    Cuts reported;
+    // The brokers that answer, and what they have reported.
+    std::vector<BrokerId> brokers;
+    CutCollector::Cuts reported;
 
     archive::Point point;
     std::map<TopicPartition, archive::Cut*> cuts;
@@ -60,9 +62,9 @@ class PointKeeper {
     absl::Status lack;
   };
 
+  void FindBrokers();
   void Begin();
-  void Collect(Step step);
-  void OnCut();
+  void OnCut(absl::StatusOr<CutCollector::Collected> collected);
   // Plans the point for the partitions of `image`.
   absl::Status Plan(const image::ClusterImage& image);
   void PlanPieces(const image::PartitionState& state,
@@ -71,10 +73,12 @@ class PointKeeper {
   // Returns true if the metadata and the cuts are those of the previous point.
   bool IsUnchanged() const;
   void UploadBundles();
+  void OnUploaded();
   void Write();
   void End(const absl::Status& status);
 
   RemoteContext* const context_;
+  StoreUsers* const users_;
 
   bool keeps_ = false;
   std::set<std::string> missing_;
@@ -89,6 +93,8 @@ class PointKeeper {
   // The metadata entries of this keeper's attempts since the previous point.
   int64_t own_entries_ = 0;
   std::unique_ptr<Attempt> attempt_;
+  CutCollector collector_{context_};
+  BundleRepack repack_{context_};
   AbandonedPoints abandoned_{context_};
 };
 

@@ -1,5 +1,7 @@
 #include "broker/remote/remote_agent.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -110,7 +112,7 @@ void RemoteAgent::TickReplicas() {
   upload_lag_->Set(absl::ToDoubleSeconds(lag));
 }
 
-bool RemoteAgent::IsKeeper() const {
+bool RemoteAgent::IsClaimant() const {
   const std::vector<BrokerId> brokers = UnfencedBrokers(image_);
   return !brokers.empty() && brokers.front() == context_.self &&
          !image_.remote_store().read_only();
@@ -124,8 +126,9 @@ void RemoteAgent::Tick() {
     SetAccess(SilentStore());
   cuts_.Tick();
   context_.archive().reader().Tick();
+  users_.Tick();
   const bool keeps =
-      IsKeeper() && (has_tiered_topics_ || context_.access().ok());
+      users_.IsKeeper() && (has_tiered_topics_ || context_.access().ok());
   points_.Tick(keeps);
   sweep_.Tick(keeps);
   point_age_->Set(absl::ToDoubleSeconds(points_.Age()));
@@ -139,25 +142,57 @@ void RemoteAgent::Tick() {
 
 void RemoteAgent::CheckStore() {
   if (image_.remote_store().version() == 0) {
-    if (has_tiered_topics_ && IsKeeper()) return ClaimStore();
+    if (has_tiered_topics_ && IsClaimant()) return ClaimStore();
     check_.End(absl::OkStatus());
     return context_.Note("it cannot use the store " + context_.url,
                          absl::OkStatus());
   }
   // A running broker never returns to older metadata, except by a recovery.
   const LogIndex recovered = image::RecoveredAt(image_);
+  const bool whole = compared_ != recovered;
   context_.archive().ReadCatalog(
-      /*whole=*/compared_ != recovered,
-      [=, this](const absl::StatusOr<archive::Catalog>& catalog) {
+      whole, [=, this](const absl::StatusOr<archive::Catalog>& catalog) {
         const absl::Status owned = catalog.ok()
                                        ? catalog->CheckOwner(context_.image())
                                        : catalog.status();
+        // The store may only have lost the other cluster's claim, so the points
+        // must show the owner too.
+        if (owned.ok() && !whole &&
+            CodeOf(context_.access()) == ErrorCode::kWrongIdentity) {
+          compared_ = LogIndex(-1);
+          return CheckStore();
+        }
         if (owned.ok()) compared_ = recovered;
-        if (!owned.ok() && IsKeeper()) {
+        if (!owned.ok() && catalog.ok() && !MayClaim(image_) &&
+            has_tiered_topics_ && catalog->claim < archive::ClaimOf(image_))
+          return RenewClaim(owned);
+        if (!owned.ok() && IsClaimant()) {
           if (has_tiered_topics_ && MayClaim(image_)) return ClaimStore();
           if (!has_tiered_topics_) TryGiveUpStore();
         }
         OnChecked(owned);
+      });
+}
+
+void RemoteAgent::RenewClaim(const absl::Status& refusal) {
+  SetAccess(refusal);
+  // The listing must be newer than the point that it is searched for.
+  const std::string point = image_.remote_store().point();
+  context_.archive().ReadCatalog(
+      /*whole=*/true,
+      [=, this](const absl::StatusOr<archive::Catalog>& catalog) {
+        const image::ClusterImage image = context_.image();
+        if (!catalog.ok() || !catalog->PermitsRenewal(point, image))
+          return OnChecked(refusal);
+        const std::string claim = archive::ClaimOf(image);
+        context_.archive().Mark(claim, [=, this](const absl::Status& marked) {
+          LOG_IF(WARNING, marked.ok())
+              << "The store had lost " << claim
+              << ", which was written again; check that no lifecycle rule "
+                 "deletes objects";
+          // The next check sees whether another cluster has claimed it too.
+          OnChecked(marked.ok() ? refusal : marked);
+        });
       });
 }
 
@@ -194,10 +229,7 @@ void RemoteAgent::ClaimStore() {
 }
 
 void RemoteAgent::OnChecked(const absl::Status& status) {
-  const absl::Duration interval =
-      std::min(kCheckIntervalMax,
-               absl::Milliseconds(
-                   config::ClusterConfigOf(image_).remote_point_interval_ms()));
+  const absl::Duration interval = context_.CheckInterval();
   check_.End(status, status.ok() || (!has_tiered_topics_ && MayClaim(image_))
                          ? interval
                          : std::min(interval, absl::Seconds(1)));

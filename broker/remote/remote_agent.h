@@ -2,7 +2,8 @@
 //
 // It checks that the cluster owns the store, finds the tiered replicas, and
 // gives time and calls to the other classes of this folder. The unfenced broker
-// with the lowest id is the *keeper*, which also takes points and sweeps.
+// with the lowest id claims an unused store. The keeper (store_users.h) also
+// takes points and sweeps.
 //
 // The public methods are thread-safe. The loop, the workers and the store must
 // stop before it is destroyed.
@@ -17,6 +18,7 @@
 #include "broker/remote/log_restore.h"
 #include "broker/remote/point_keeper.h"
 #include "broker/remote/remote_admin.h"
+#include "broker/remote/store_users.h"
 #include "broker/remote/sweep.h"
 #include "broker/remote/tiered_replica.h"
 #include "broker/remote/work_schedule.h"
@@ -26,7 +28,6 @@ namespace barnabas::broker {
 class RemoteAgent {
  public:
   static constexpr absl::Duration kTick = absl::Milliseconds(100);
-  static constexpr absl::Duration kCheckIntervalMax = absl::Seconds(10);
   // The store counts as unusable while a check takes longer.
   static constexpr absl::Duration kCheckTimeout = absl::Seconds(30);
 
@@ -49,8 +50,12 @@ class RemoteAgent {
   TieredReplica* Find(const TopicPartition& key);
   void Answer(const RemoteCall& call, const RemoteReply& reply);
 
-  bool IsKeeper() const;
+  // Returns true on the one broker that may claim or give up a store.
+  bool IsClaimant() const;
   void CheckStore();
+  // Writes the claim again if the store is evidently that of this cluster.
+  // Otherwise the check ends with `refusal`.
+  void RenewClaim(const absl::Status& refusal);
   // Makes an unused store that of this cluster.
   void ClaimStore();
   // Lets a cluster without tiered topics replace a store that it cannot use.
@@ -62,8 +67,9 @@ class RemoteAgent {
   TieredReplica::Slots slots_{.on_free = [this] { Wake(); }};
   LogRestore restore_{&context_, [this] { Wake(); }};
   CutServer cuts_{&context_};
-  PointKeeper points_{&context_};
-  Sweep sweep_{&context_,
+  StoreUsers users_{&context_};
+  PointKeeper points_{&context_, &users_};
+  Sweep sweep_{&context_, &users_,
                [this](const auto& missing) { points_.OnMissing(missing); }};
   RemoteAdmin admin_{&context_};
 

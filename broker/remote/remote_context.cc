@@ -67,16 +67,28 @@ void RemoteContext::RunOnWorker(env::Task work) const {
                    std::move(work));
 }
 
-void RemoteContext::Call(BrokerId broker, RemoteCall call, int64_t bytes,
-                         const RemoteReply& done) const {
+void RemoteContext::set_access(const absl::Status& access) {
+  access_ = access;
+  failing_since_ =
+      access.ok() ? absl::InfiniteDuration() : std::min(failing_since_, Now());
+}
+
+absl::Duration RemoteContext::CheckInterval() const {
+  return std::min(
+      kCheckIntervalMax,
+      absl::Milliseconds(
+          config::ClusterConfigOf(image()).remote_point_interval_ms()));
+}
+
+void RemoteContext::CallWithin(BrokerId broker, RemoteCall call,
+                               absl::Duration timeout,
+                               const RemoteReply& done) const {
   call.set_version(image().version().value());
   SubjectCall envelope;
   envelope.set_subject(SubjectCall::SUBJECT_REMOTE);
   envelope.set_broker_id(broker.value());
   envelope.set_once(true);
   envelope.set_body(call.SerializeAsString());
-  const absl::Duration timeout =
-      bytes == 0 ? absl::Seconds(3) : TransferTimeout(bytes);
   peers->CallSubject(
       std::move(envelope), timeout,
       On([broker, done](const absl::StatusOr<std::string>& body) {
@@ -143,6 +155,15 @@ bool RemoteContext::PostponeUpload(env::Task again) const {
   if (delay <= absl::ZeroDuration()) return false;
   loop->After(std::min(delay, absl::Seconds(1)), std::move(again));
   return true;
+}
+
+internal::v1::Bundle RemoteContext::BeginBundle(int64_t stamp, int64_t size) {
+  ChargeUpload(size);
+  internal::v1::Bundle bundle;
+  bundle.set_name(archive::BundleName(stamp, Draw()));
+  bundle.set_size(size);
+  bundle.set_time_ms(WallMs());
+  return bundle;
 }
 
 void RemoteContext::Note(const std::string& what, const absl::Status& status,

@@ -6,6 +6,7 @@
 #ifndef BARNABAS_BROKER_REMOTE_REMOTE_CONTEXT_H_
 #define BARNABAS_BROKER_REMOTE_REMOTE_CONTEXT_H_
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -81,6 +82,8 @@ class RemoteContext : public RemoteDeps {
   // A problem is reported when it has lasted so long.
   static constexpr absl::Duration kPatience = absl::Seconds(5);
   static constexpr int kFindingsMax = 10;
+  static constexpr absl::Duration kCallTimeout = absl::Seconds(3);
+  static constexpr absl::Duration kCheckIntervalMax = absl::Seconds(10);
 
   explicit RemoteContext(RemoteDeps deps) : RemoteDeps(std::move(deps)) {}
 
@@ -99,14 +102,24 @@ class RemoteContext : public RemoteDeps {
   // OK if the last check has reached the store, and found that this cluster
   // owns it.
   const absl::Status& access() const { return access_; }
-  void set_access(const absl::Status& access) { access_ = access; }
+  void set_access(const absl::Status& access);
+  // Returns true if the checks have failed for kPatience, so that other brokers
+  // should take over the work with the store.
+  bool LacksStore() const { return Now() >= failing_since_ + kPatience; }
+  // The time between two checks of the store.
+  absl::Duration CheckInterval() const;
   bool MayWrite() const {
     return access_.ok() && !image().remote_store().read_only();
   }
 
   // Makes one attempt. Its timeout leaves time to transfer `bytes`.
   void Call(BrokerId broker, RemoteCall call, int64_t bytes,
-            const RemoteReply& done) const;
+            const RemoteReply& done) const {
+    CallWithin(broker, std::move(call),
+               bytes == 0 ? kCallTimeout : TransferTimeout(bytes), done);
+  }
+  void CallWithin(BrokerId broker, RemoteCall call, absl::Duration timeout,
+                  const RemoteReply& done) const;
   void Propose(internal::v1::PartitionProposal proposal,
                const archive::Done& done) const;
   // Replaces the record of the store, and returns an image that has the new
@@ -127,6 +140,11 @@ class RemoteContext : public RemoteDeps {
   // a second.
   bool PostponeUpload(env::Task again) const;
 
+  // A bundle is full at this size.
+  int64_t BundleBytes() const { return std::min(sizes.chunk_bytes, 8 * kMiB); }
+  // Names a new bundle of the point `stamp`, and charges its upload.
+  internal::v1::Bundle BeginBundle(int64_t stamp, int64_t size);
+
   // Sets or, with OK, removes a problem. `what` identifies it and begins its
   // message.
   void Note(const std::string& what, const absl::Status& status,
@@ -144,6 +162,7 @@ class RemoteContext : public RemoteDeps {
   archive::Archive archive_{store, loop};
   remote::Uploads uploads_{{store, chunk_workers, &loop->clock(), sizes}};
   absl::Status access_ = NotYet("the broker has not reached the store yet");
+  absl::Duration failing_since_ = absl::InfiniteDuration();
   // The earliest time at which `upload_rate_` permits the next upload.
   absl::Duration uploads_paid_;
   int64_t upload_rate_ = 0;

@@ -33,6 +33,13 @@ std::string OwnerText(const image::ClusterImage& image,
 
 }  // namespace
 
+absl::Duration Sweep::IntervalOf(const image::ClusterImage& image) {
+  return std::min(
+      kIntervalMax,
+      absl::Milliseconds(
+          config::ClusterConfigOf(image).remote_restore_window_ms()));
+}
+
 int64_t Sweep::WindowMs() const {
   return config::ClusterConfigOf(context_->image()).remote_restore_window_ms();
 }
@@ -76,7 +83,7 @@ void Sweep::Tick(bool is_keeper) {
       context_->Note(each, absl::OkStatus());
     return;
   }
-  absl::Duration pause = std::min(kIntervalMax, absl::Milliseconds(WindowMs()));
+  absl::Duration pause = IntervalOf(context_->image());
   if (failures_ > 0)
     pause = DoubledDelay({absl::Milliseconds(500), pause}, failures_);
   const std::string point = context_->image().remote_store().point();
@@ -173,8 +180,14 @@ void Sweep::FindGarbage() {
 void Sweep::Confirm() {
   const image::ClusterImage image = context_->image();
   if (image.totals().brokers == 1) return Delete();
-  std::vector<BrokerId> others = UnfencedBrokers(image);
-  std::erase(others, context_->self);
+  users_->AskAll(std::bind_front(&Sweep::ConfirmWithOneOf, this));
+}
+
+void Sweep::ConfirmWithOneOf(std::vector<BrokerId> others) {
+  const image::ClusterImage image = context_->image();
+  std::erase_if(others, [this](BrokerId id) {
+    return id == context_->self || !users_->CanUseStore(id);
+  });
   if (others.empty()) return End(NotYet("no second broker can confirm them"));
   RemoteCall call;
   *call.mutable_sweep() = found_;

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "broker/remote/remote_context.h"
+#include "broker/remote/store_users.h"
 
 namespace barnabas::broker {
 
@@ -28,8 +29,11 @@ class Sweep {
 
   using OnMissing = std::function<void(const archive::Objects&)>;
 
-  Sweep(RemoteContext* context, OnMissing on_missing)
-      : context_(context), on_missing_(std::move(on_missing)) {}
+  Sweep(RemoteContext* context, StoreUsers* users, OnMissing on_missing)
+      : context_(context), users_(users), on_missing_(std::move(on_missing)) {}
+
+  // The time between two sweeps.
+  static absl::Duration IntervalOf(const image::ClusterImage& image);
 
   // Begins a sweep if one is due.
   void Tick(bool is_keeper);
@@ -50,10 +54,12 @@ class Sweep {
   void Repair(const archive::Objects& missing, const absl::Status& damage);
   void FindGarbage();
   void Confirm();
+  void ConfirmWithOneOf(std::vector<BrokerId> others);
   void Delete();
   void End(const absl::Status& status);
 
   RemoteContext* const context_;
+  StoreUsers* const users_;
   const OnMissing on_missing_;
 
   bool running_ = false;

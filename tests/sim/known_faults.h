@@ -17,13 +17,6 @@ struct KnownFault {
   const char* description;
 };
 
-inline constexpr KnownFault kKeeperWithoutStore = {
-    "L4", "no point is written while the keeper cannot use the store"};
-inline constexpr KnownFault kWitnessWithoutStore = {
-    "L4", "an upload waits for a witness that cannot use the store"};
-inline constexpr KnownFault kKeeperWithoutPeer = {
-    "L4",
-    "points are late or missing while a broker does not answer the keeper"};
 inline constexpr KnownFault kQueueAtItsLimit = {
     "H1", "health does not report a queue that its own limit has stopped"};
 

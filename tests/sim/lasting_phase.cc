@@ -69,7 +69,7 @@ v1::AlterConfigRequest LastingPhase::Settings() {
 }
 
 void LastingPhase::Run() {
-  // A broker takes the store into use only after the keeper has claimed it.
+  // A broker takes the store into use only after the cluster has claimed it.
   if (deps_.tiered != nullptr) CheckPoint();
   if (deps_.mix.queues) PrepareQueues();
   BeginFault();
@@ -335,11 +335,7 @@ void LastingPhase::CheckUpload(const SimPartition& partition) {
                     [this](BrokerId id) { return ReachesStore(id); });
   if (fault_ != LastingFault::kControllersDown && !MayStall(key) &&
       usable > 1 && ReachesStore(state.leader)) {
-    if (usable == std::ssize(state.replicas)) {
-      Demand("L4: the upload of " + partition.name + " stalls", uploaded);
-    } else if (!Repeat(uploaded).ok()) {
-      Excuse(kWitnessWithoutStore, *deps_.counts);
-    }
+    Demand("L4: the upload of " + partition.name + " stalls", uploaded);
   }
 }
 
@@ -356,11 +352,6 @@ void LastingPhase::CheckPoint() {
   if (fault_ == LastingFault::kControllersDown ||
       fault_ == LastingFault::kStoreAway)
     return;
-  const BrokerId keeper = broker::UnfencedBrokers(image()).front();
-  if (fault_ == LastingFault::kCutLink &&
-      (keeper == victim_->id() || keeper == peer_->id()))
-    return Excuse(kKeeperWithoutPeer, *deps_.counts);
-  if (!ReachesStore(keeper)) return Excuse(kKeeperWithoutStore, *deps_.counts);
   const std::string before = image().remote_store().point();
   // The keeper writes no point while nothing changes.
   CheckWrite(deps_.steady);

@@ -16,6 +16,15 @@ std::vector<record::BatchView> SplitBatches(std::string_view bytes) {
   return batches;
 }
 
+int64_t DeadBytesOf(const archive::Point& point) {
+  int64_t bytes = 0;
+  for (const auto& bundle : point.bundles()) bytes += bundle.size();
+  for (const archive::Cut& cut : point.partitions()) {
+    for (const auto& piece : cut.pieces()) bytes -= piece.size();
+  }
+  return bytes;
+}
+
 }  // namespace
 
 void TieredChecker::Break(const char* invariant, const TopicPartition& key,
@@ -382,6 +391,8 @@ std::string TieredChecker::FindBacklog(bool sweeps) const {
              deps_.replicas->Find(key).name;
     stamps[cut.topic_id()] = cut.remote().version();
   }
+  if (sweeps && DeadBytesOf(points_.at(newest->version).point) > 0)
+    return "the bundles of the newest point keep deleted records";
   for (const auto& [name, bytes] : objects_) {
     const int64_t stamp =
         stamps.try_emplace(name.substr(0, name.find('/')), newest->version)

@@ -107,10 +107,20 @@ class AgentFixture::Node final : public object::ObjectStore,
     if (faults_.is_old) {
       call.clear_wants_refusal();
       call.clear_beginning();
+      if (call.has_bundle()) call.mutable_bundle()->clear_wants_progress();
     }
     if (faults_.on_call != nullptr && !call.partition().empty())
       faults_.on_call();
-    agent_.Serve(call.SerializeAsString(), done);
+    agent_.Serve(call.SerializeAsString(),
+                 [=, this](const absl::StatusOr<std::string>& bytes) {
+                   if (!bytes.ok() || faults_.on_answer == nullptr)
+                     return done(bytes);
+                   absl::StatusOr<RemoteAnswer> answer = RemoteAnswer();
+                   ASSERT_TRUE(answer->ParseFromString(*bytes));
+                   faults_.on_answer(call, answer);
+                   answer.ok() ? done(answer->SerializeAsString())
+                               : done(answer.status());
+                 });
   }
 
   absl::Status Commit(const internal::v1::PartitionProposal& proposal) {

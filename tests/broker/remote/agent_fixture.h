@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/remote/remote_context.h"
 #include "storage/env/corrected_clock.h"
 #include "tests/broker/replication/copying_cluster.h"
 #include "tests/storage/object/sim_store.h"
@@ -40,6 +41,9 @@ class AgentFixture : public testing::Test {
     bool is_old = false;
     // It is called when the broker receives a call for a partition.
     std::function<void()> on_call;
+    // It may change each answer of the broker.
+    std::function<void(const RemoteCall&, absl::StatusOr<RemoteAnswer>&)>
+        on_answer;
   };
 
   AgentFixture();
@@ -57,6 +61,7 @@ class AgentFixture : public testing::Test {
     return cluster_.image().RemoteOf(cluster_.key()).end();
   }
   std::string FindingsOf(int32_t broker);
+  std::map<std::string, std::string>& objects() { return store_.objects; }
 
   CopyingCluster cluster_{
       1,
