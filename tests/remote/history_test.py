@@ -95,7 +95,7 @@ class FaultsTest(SharedCluster):
         nodes = self.nodes
         nodes.cli('topic create former -p 1 -c cleanup.policy=compact')
         nodes.cli('produce former -K :', feed='a:1\nb:2\na:3\n')
-        nodes.cli('topic compact former')
+        nodes.cli('topic compact former --wait')
         nodes.cli(f'topic alter former -c cleanup.policy=delete {EVICTING} -y')
         nodes.await_eviction('former')
         self.assertEqual(['2', '3'], nodes.lines('former'))
