@@ -124,8 +124,10 @@ std::optional<int64_t> StampOf(std::string_view name) {
 void Catalog::Add(const std::string& name) {
   const std::optional<int64_t> version = StampOf(name);
   if (!version.has_value()) return;
-  if (name.starts_with(Versioned("claims", *version) + "."))
+  if (name.starts_with(Versioned("claims", *version) + ".")) {
     claim = std::max(claim, name);
+    claims.push_back(*version);
+  }
   if (name == FloorName(*version)) floor = std::max(floor, *version);
   if (auto point = PointName::Parse(name)) {
     const auto later = std::partition_point(

@@ -89,6 +89,8 @@ struct Catalog {
   int64_t floor = 0;
   // Oldest first.
   std::vector<PointName> points;
+  // The versions of all claims.
+  std::vector<int64_t> claims = {};
 };
 
 }  // namespace barnabas::archive

@@ -56,6 +56,22 @@ void RestoreCut(const Cut& cut, int64_t version, image::DeltaState& state) {
   state.next().remote = state.next().remote.Set(key, remote);
 }
 
+// Runners continue at the end of a copy, so neither they nor a promotion would
+// notice that it lacks earlier records.
+void StopCopy(int64_t version, image::TopicState& topic) {
+  if (!topic.IsReadOnly() || topic.mirror->failed_over()) return;
+  constexpr char kCause[] =
+      "this cluster was restored without some records of the copy, which only "
+      "mirror recopy brings back";
+  const auto copy = std::make_shared<v1::MirrorTopic>(*topic.mirror);
+  if (copy->cause().ends_with(kCause)) return;
+  copy->set_cause(
+      absl::StrCat(copy->cause(), copy->cause().empty() ? "" : "; ", kCause));
+  copy->set_state(v1::MIRROR_STATE_STOPPED);
+  copy->set_state_version(version);
+  topic.mirror = copy;
+}
+
 }  // namespace
 
 int64_t NextClaim(const Catalog& catalog) {
@@ -95,6 +111,9 @@ absl::StatusOr<image::ClusterImage> PlanRestoredImage(
     const bool lost = manifest.has_value() &&
                       inputs.missing.contains(manifest->NameIn(KeyOf(cut)));
     RestoreCut(lost ? WithoutChunks(cut) : cut, inputs.version, state);
+    if (cut.end() > cut.start() &&
+        (lost || cut.coverage() != Cut::COVERAGE_COMPLETE))
+      StopCopy(inputs.version, state.ChangeTopic(KeyOf(cut).topic));
   }
   const auto store = std::make_shared<image::RemoteStore>();
   store->set_version(inputs.version);
@@ -104,9 +123,14 @@ absl::StatusOr<image::ClusterImage> PlanRestoredImage(
   next.remote_store = store;
   next.first_start_id = inputs.first_start_id;
   next.version = LogIndex(inputs.version - image::kRecoveryOffsetMargin);
-  return image::PlanRecoveredImage({.source = state.Apply(),
-                                    .voters = inputs.voters,
-                                    .span_id = inputs.seed});
+  const auto later = std::count_if(
+      inputs.claims.begin(), inputs.claims.end(),
+      [&](int64_t claim) { return claim > source.version().value(); });
+  return image::PlanRecoveredImage(
+      {.source = state.Apply(),
+       .voters = inputs.voters,
+       .span_id = inputs.seed,
+       .later_recoveries = static_cast<int32_t>(later)});
 }
 
 }  // namespace barnabas::archive

@@ -1,8 +1,8 @@
 // Makes the image with which `cluster restore` starts a cluster from a point.
 //
 // It has the margins of PlanRecoveredImage, and only the given brokers. A
-// partition gets fewer replicas if there are too few brokers. The functions are
-// pure.
+// partition gets fewer replicas if there are too few brokers. A copy of a
+// mirror that lacks records is stopped. The functions are pure.
 #ifndef BARNABAS_BROKER_ARCHIVE_RESTORE_PLAN_H_
 #define BARNABAS_BROKER_ARCHIVE_RESTORE_PLAN_H_
 
@@ -30,6 +30,9 @@ struct RestoreInputs {
   uint64_t seed = 0;
   // A partition whose manifest is among them begins after its chunks.
   Objects missing = {};
+  // The versions of the earlier claims. Each restore after the point has used
+  // epochs and ids that this one must not use again.
+  std::vector<int64_t> claims = {};
 };
 
 // A version above all that the former owners of the store can have used.

@@ -24,12 +24,18 @@ absl::Status NoRoomForMargin(const char* what, int64_t value) {
       "copy the records to a new cluster");
 }
 
-absl::StatusOr<int32_t> RaisedEpoch(const char* what, int32_t epoch) {
+int64_t MarginsOf(const RecoveryInputs& inputs) {
+  return int64_t{1} + inputs.later_recoveries;
+}
+
+absl::StatusOr<int32_t> RaisedEpoch(const RecoveryInputs& inputs,
+                                    const char* what, int32_t epoch) {
+  const int64_t raised = epoch + MarginsOf(inputs) * kRecoveryEpochMargin;
   // Leaves as much room again for later changes.
-  if (epoch > std::numeric_limits<int32_t>::max() - 2 * kRecoveryEpochMargin) {
+  if (raised > std::numeric_limits<int32_t>::max() - kRecoveryEpochMargin) {
     return NoRoomForMargin(what, epoch);
   }
-  return epoch + kRecoveryEpochMargin;
+  return static_cast<int32_t>(raised);
 }
 
 // Returns the replica that most probably has all records. One that is present
@@ -59,9 +65,10 @@ absl::Status RecoverPartition(const RecoveryInputs& inputs,
     partition_epoch = std::max(partition_epoch, other->partition_epoch);
   }
   ASSIGN_OR_RETURN(const int32_t raised_leader_epoch,
-                   RaisedEpoch("leader epoch", leader_epoch.value()));
-  ASSIGN_OR_RETURN(const int32_t raised_partition_epoch,
-                   RaisedEpoch("partition epoch", partition_epoch.value()));
+                   RaisedEpoch(inputs, "leader epoch", leader_epoch.value()));
+  ASSIGN_OR_RETURN(
+      const int32_t raised_partition_epoch,
+      RaisedEpoch(inputs, "partition epoch", partition_epoch.value()));
   partition.leader_epoch = LeaderEpoch(raised_leader_epoch);
   partition.partition_epoch = PartitionEpoch(raised_partition_epoch);
   const BrokerId first = MostCompleteReplica(partition, inputs.present);
@@ -86,12 +93,15 @@ absl::Status RaiseCounters(const RecoveryInputs& inputs, ImageParts& next) {
         std::max(next.next_producer_id, image.totals().next_producer_id);
   }
   const int64_t producer_id = next.next_producer_id.value();
-  if (producer_id >= kRecoveredProducerIdEnd - 2 * kRecoveryProducerIdMargin) {
+  if (producer_id >= kRecoveredProducerIdEnd -
+                         (MarginsOf(inputs) + 1) * kRecoveryProducerIdMargin) {
     return NoRoomForMargin("producer id", producer_id);
   }
-  ASSIGN_OR_RETURN(const int32_t term, RaisedEpoch("term", next.term.value()));
+  ASSIGN_OR_RETURN(const int32_t term,
+                   RaisedEpoch(inputs, "term", next.term.value()));
   next.term = Term(term);
-  next.next_producer_id = ProducerId(producer_id + kRecoveryProducerIdMargin);
+  next.next_producer_id =
+      ProducerId(producer_id + MarginsOf(inputs) * kRecoveryProducerIdMargin);
   next.version = next.version.Plus(kRecoveryOffsetMargin);
   if (LevelOf(inputs.source, kMetadataFeature) < kSchemasLevel)
     return absl::OkStatus();
@@ -99,7 +109,7 @@ absl::Status RaiseCounters(const RecoveryInputs& inputs, ImageParts& next) {
   for (const ClusterImage& image : inputs.others)
     schema_id = std::max(schema_id, image.schemas().next_id());
   internal::v1::SchemaRecord record;
-  record.set_next_id(schema_id + kRecoverySchemaIdMargin);
+  record.set_next_id(schema_id + MarginsOf(inputs) * kRecoverySchemaIdMargin);
   return next.schemas.Apply(record);
 }
 

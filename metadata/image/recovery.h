@@ -47,6 +47,9 @@ struct RecoveryInputs {
   uint64_t span_id = 0;
   // Replaces the history of the source.
   std::optional<internal::v1::MetadataHistory> history = std::nullopt;
+  // The number of recoveries that came after the source, and whose images are
+  // unknown. Terms, epochs and ids get a further margin for each of them.
+  int32_t later_recoveries = 0;
 };
 
 absl::StatusOr<ClusterImage> PlanRecoveredImage(const RecoveryInputs& inputs);

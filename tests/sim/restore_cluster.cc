@@ -158,6 +158,7 @@ absl::Status RestoreCluster::InstallImage() {
   MakeControllers(cluster);
   MakeBrokers(cluster);
   inputs_.version = archive::NextClaim(catalog);
+  inputs_.claims = catalog.claims;
   if (!inputs_.read_only)
     RETURN_IF_ERROR(Call<absl::Status>(
         &Archive::Mark,

@@ -413,6 +413,7 @@ absl::Status StoreRestore::Run(int64_t at_ms) {
       flags_.read_only ? "?"
                        : ", and take the store from the former cluster?")));
   inputs_.version = archive::NextClaim(catalog);
+  inputs_.claims = catalog.claims;
   inputs_.seed = env::RandomSeed();
   inputs_.first_start_id =
       Uuid::FromRandom(env::RandomSeed(), env::RandomSeed());

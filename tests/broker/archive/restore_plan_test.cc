@@ -1,0 +1,76 @@
+#include "broker/archive/restore_plan.h"
+
+#include <gtest/gtest.h>
+
+#include "metadata/image/features.h"
+#include "metadata/image/recovery.h"
+#include "metadata/image/schema_state.h"
+#include "metadata/image/snapshot_bytes.h"
+#include "tests/metadata/image/image_builder.h"
+
+namespace barnabas::archive {
+namespace {
+
+class RestorePlanTest : public testing::Test {
+ protected:
+  RestorePlanTest() {
+    builder_.Broker(1).Topic("t", {{1}});
+    cut_.set_topic_id(builder_.image().FindTopic("t")->id.ToString());
+    cut_.set_end(100);
+    catalog_.Add(ClaimOf(builder_.image()));
+  }
+
+  image::ClusterImage Restore() {
+    point_.set_image(image::SnapshotBytes(builder_.image()));
+    RestoreInputs inputs;
+    inputs.version = NextClaim(catalog_);
+    inputs.voters = {{NodeId(9), image::TestId(9), "host", 1}};
+    inputs.brokers = {*builder_.image().FindBroker(BrokerId(1))};
+    inputs.claims = catalog_.claims;
+    image::ClusterImage restored = PlanRestoredImage(point_, inputs).value();
+    catalog_.Add(ClaimOf(restored));
+    return restored;
+  }
+
+  image::ImageBuilder builder_{image::kRemoteLevel};
+  Point point_;
+  Cut& cut_ = *point_.add_partitions();
+  Catalog catalog_;
+};
+
+TEST_F(RestorePlanTest, EachRestoreOfAPointHasItsOwnEpochsAndIds) {
+  image::ClusterImage before = builder_.image();
+  for (int i = 0; i < 3; ++i) {
+    const image::ClusterImage after = Restore();
+    EXPECT_EQ(after.FindPartition(KeyOf(cut_))->leader_epoch,
+              before.FindPartition(KeyOf(cut_))
+                  ->leader_epoch.Plus(image::kRecoveryEpochMargin));
+    EXPECT_EQ(after.schemas().next_id() - before.schemas().next_id(),
+              image::kRecoverySchemaIdMargin);
+    EXPECT_GT(after.totals().next_producer_id,
+              before.totals().next_producer_id);
+    before = after;
+  }
+}
+
+TEST_F(RestorePlanTest, ACopyThatLacksRecordsIsStopped) {
+  builder_.Add([](auto& record) {
+    record.mutable_mirror()->mutable_mirror()->set_name("m");
+  });
+  builder_.Add([this](auto& record) {
+    auto& change = *record.mutable_topic_change();
+    change.set_topic_id(cut_.topic_id());
+    change.mutable_mirror()->set_mirror("m");
+    change.mutable_mirror()->set_state(v1::MIRROR_STATE_COPYING);
+  });
+  const auto state_with = [this](Cut::Coverage coverage) {
+    cut_.set_coverage(coverage);
+    return Restore().FindTopic("t")->mirror->state();
+  };
+  EXPECT_EQ(state_with(Cut::COVERAGE_COMPLETE), v1::MIRROR_STATE_COPYING);
+  EXPECT_EQ(state_with(Cut::COVERAGE_PARTIAL), v1::MIRROR_STATE_STOPPED);
+  EXPECT_EQ(state_with(Cut::COVERAGE_UNSPECIFIED), v1::MIRROR_STATE_STOPPED);
+}
+
+}  // namespace
+}  // namespace barnabas::archive
