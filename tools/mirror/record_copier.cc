@@ -193,6 +193,7 @@ int64_t RecordCopier::CopyOnce(const FetchLimits& limits) {
   }
   OnOutOfRange(outside);
   if (fetched->by_name) ConfirmIds(changed);
+  ConfirmCompaction(changed);
   Append(copying, *fetched);
   return bytes;
 }
@@ -209,6 +210,32 @@ void RecordCopier::ConfirmIds(const Partitions& partitions) {
     const absl::Status original =
         CheckOriginal(source.name.topic, source.topic_id, found);
     if (!original.ok()) Retry(partition, original);
+  }
+}
+
+void RecordCopier::ConfirmCompaction(const Partitions& partitions) {
+  std::map<std::string, Partitions> compacted;
+  std::vector<std::string> names;
+  for (Partition* partition : partitions) {
+    const CopiedTopic& topic = *partition->task.topic;
+    if (!topic.compacted()) continue;
+    if (!compacted.contains(topic.name())) names.push_back(topic.name());
+    compacted[topic.name()].push_back(partition);
+  }
+  if (names.empty()) return;
+  const auto settings = link_.source->TopicSettings(names);
+  for (size_t i = 0; i < names.size(); ++i) {
+    // TopicSync reports such an error. It must not keep records from the copy.
+    if (!settings[i].ok()) continue;
+    const auto policy = settings[i]->effective.find("cleanup.policy");
+    if (policy == settings[i]->effective.end() ||
+        policy->second.find("compact") != std::string::npos)
+      continue;
+    for (Partition* partition : compacted[names[i]])
+      Retry(partition, MakeError(ErrorCode::kVersionMismatch,
+                                 "new records wait until the copy has the "
+                                 "source's new cleanup.policy",
+                                 "wait; runners copy the settings every 30 s"));
   }
 }
 

@@ -80,6 +80,9 @@ class RecordCopier {
   void CheckEnds();
   // Retries those whose topic the leader knows under another id.
   void ConfirmIds(const Partitions& partitions);
+  // Retries the partitions whose copy is still compacted although the source is
+  // not. The copy would otherwise remove new records that the source keeps.
+  void ConfirmCompaction(const Partitions& partitions);
   void Append(const Partitions& partitions, const Fetched& fetched);
   // Reports that the source has deleted the offsets from the end of the copy up
   // to `log_start`, and adds them to `changes`.

@@ -109,6 +109,19 @@ TEST_F(RecordCopierTest, CountsOnlyDamagedAnswersInARow) {
   EXPECT_EQ(State(), v1::MIRROR_STATE_COPYING);
 }
 
+TEST_F(RecordCopierTest, RecordsWaitUntilTheCopyIsNoLongerCompacted) {
+  auto& settings = source_.topics().front().own_settings;
+  settings["cleanup.policy"] = "compact";
+  SyncTopics();
+  settings["cleanup.policy"] = "delete";
+  log_.Produce(1);
+  CopyWithNewCopier();
+  EXPECT_EQ(Copy().end, 5);
+  SyncTopics();
+  CopyWithNewCopier();
+  EXPECT_EQ(Copy().end, 6);
+}
+
 TEST_F(RecordCopierTest, KeepsOldRecordsAndStoresTheMissedOffsets) {
   target_.Upgrade();
   Assign(&copier_);
