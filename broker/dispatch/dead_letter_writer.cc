@@ -9,8 +9,10 @@
 #include "absl/strings/str_cat.h"
 #include "broker/dispatch/led_partition.h"
 #include "broker/queue/dead_letter.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 
@@ -141,8 +143,14 @@ absl::Status DeadLetterWriter::Append() {
   SubjectCall call =
       CallTo(SubjectCall::SUBJECT_DEAD_LETTERS, {topic.id, index}, request);
   call.set_once(true);
+  // The letters cross the network once for each replica.
+  const absl::Duration timeout =
+      kLetterTimeout +
+      absl::Seconds(call.body().size() *
+                    topic.partitions[index.value()].replicas.size()) /
+          kLinkBytesPerSecondMin;
   owner_->context().Call<v1::ProduceResponse>(
-      std::move(call), kLetterTimeout, owner_->loop(),
+      std::move(call), timeout, owner_->loop(),
       [this, weak = owner_->weak_from_this()](const auto& response) {
         const auto owner = weak.lock();
         if (owner == nullptr || !owner->ended().ok()) return;
@@ -204,6 +212,7 @@ void DeadLetterWriter::OnAppended(const absl::Status& status) {
     }
     return batch_.clear();
   }
+  timeouts_ = CodeOf(status) == ErrorCode::kRequestTimedOut ? timeouts_ + 1 : 0;
   if (!status.ok()) return Fail(status);
   for (const auto& [offset, lease] : std::exchange(batch_, {}))
     owner_->progress().FinishDead(offset, lease);
@@ -215,7 +224,8 @@ void DeadLetterWriter::OnAppended(const absl::Status& status) {
 void DeadLetterWriter::Fail(const absl::Status& why) {
   batch_.clear();
   if (!owner_->ended().ok()) return;
-  retry_at_ = owner_->context().Monotonic() + kLetterPause;
+  retry_at_ = owner_->context().Monotonic() +
+              DoubledDelay({kLetterPause, absl::Minutes(1)}, timeouts_);
   unreadable_ = false;
   SetFault(why);
 }

@@ -65,6 +65,8 @@ class DeadLetterWriter {
   Offset refused_ = kNoOffset;
   std::string refusal_;
 
+  // The appends in a row that have timed out. Each may have left its letters.
+  int timeouts_ = 0;
   absl::Status fault_;
   // Whether `fault_` is a result of CheckReadable.
   bool unreadable_ = false;

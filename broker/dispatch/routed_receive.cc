@@ -12,6 +12,7 @@
 #include "broker/requests/topic_lookup.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/limits.h"
 #include "proto/types/split_mix.h"
 #include "proto/types/status_macros.h"
 
@@ -21,6 +22,7 @@ namespace {
 // A leader that hangs is fenced after this time.
 constexpr absl::Duration kTakeTimeout = absl::Seconds(3);
 // The records of a later answer are delivered, or returned to their leader.
+// The time for the largest answer on a slow link is added to this limit.
 constexpr absl::Duration kLateAnswerMax = absl::Seconds(30);
 // For the topics of the queue, and for returning records.
 constexpr absl::Duration kReceivePatience = absl::Seconds(10);
@@ -203,7 +205,9 @@ void RoutedReceive::AskNext() {
       });
   // It outlasts a caller that gives up, so that the records can be returned.
   queue_->CallLeader(
-      std::move(call), queue_->context().Monotonic() + kLateAnswerMax,
+      std::move(call),
+      queue_->context().Monotonic() + kLateAnswerMax +
+          absl::Seconds(queue::kReceiveBytesMax / kLinkBytesPerSecondMin),
       /*once=*/true,
       [self = shared_from_this(), asked = std::move(asked), late,
        timer](absl::StatusOr<LeaderAnswer> answer) {

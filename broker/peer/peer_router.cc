@@ -12,7 +12,8 @@ namespace barnabas::broker {
 namespace {
 
 constexpr absl::Duration kRouterTick = absl::Milliseconds(20);
-// Longer than a coordinator waits for markers.
+// Longer than a coordinator waits for markers. A call that is not repeated has
+// only its own timeout.
 constexpr absl::Duration kAttemptTimeout = absl::Seconds(7);
 constexpr absl::Duration kSlowComparison = absl::Seconds(1);
 
@@ -235,7 +236,8 @@ void PeerRouter::Tick() {
       const image::PartitionState* const state =
           StateOf(TargetOf(image, *routed.call));
       if (state == nullptr || state->leader != routed.broker ||
-          now - routed.attempted_at >= kAttemptTimeout)
+          (now - routed.attempted_at >= kAttemptTimeout &&
+           !routed.call->subject().once()))
         Abandon(routed);
     }
     if (routed.attempt == 0 || now >= routed.deadline) due.push_back(id);

@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "barnabas/v1/mirrors.grpc.pb.h"
 #include "client/admin/node_ask.h"
+#include "client/rpc/transfer_time.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
@@ -39,13 +40,24 @@ absl::StatusOr<v1::MirrorHeartbeatResponse> MirrorAdmin::MirrorHeartbeat(
 
 std::vector<v1::MirrorEnd> MirrorAdmin::AppendAt(
     const std::string& endpoint, const v1::MirrorAppendRequest& request) {
+  absl::StatusOr<v1::MirrorAppendResponse> response =
+      v1::MirrorAppendResponse();
+  const gpr_timespec transfer = gpr_time_from_millis(
+      absl::ToInt64Milliseconds(rpc::TransferTimeMax(request.ByteSizeLong())),
+      GPR_TIMESPAN);
+  const auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel,
+                           grpc::ClientContext* context) {
+    context->set_deadline(gpr_time_add(context->raw_deadline(), transfer));
+    response->Clear();
+    return v1::Mirrors::Stub(channel).MirrorAppend(context, request,
+                                                   &*response);
+  };
   // The expected ends make it safe to repeat the call, like a read.
-  auto response = endpoint.empty()
-                      ? ReadPart<v1::Mirrors, v1::MirrorAppendResponse>(
-                            &caller_, request, &v1::Mirrors::Stub::MirrorAppend)
-                      : AskAt<v1::Mirrors, v1::MirrorAppendResponse>(
-                            &caller_, endpoint, CallKind::kRead, request,
-                            &v1::Mirrors::Stub::MirrorAppend, kAppendTimeout);
+  const absl::Status status =
+      endpoint.empty()
+          ? caller_.Call(CallKind::kRead, attempt, NodeCaller::kSilenceMax)
+          : caller_.CallAt(endpoint, CallKind::kRead, attempt, kAppendTimeout);
+  if (!status.ok()) response = status;
   if (response.ok() && response->partitions_size() != request.partitions_size())
     response = MakeError(ErrorCode::kProtocolError,
                          "the broker did not answer for each partition",

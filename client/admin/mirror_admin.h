@@ -21,7 +21,8 @@ namespace barnabas::client {
 
 class MirrorAdmin {
  public:
-  // A leader that hangs has been replaced by then.
+  // A leader that hangs has been replaced by then. An append also gets the time
+  // that a slow link needs for its bytes.
   static constexpr absl::Duration kAppendTimeout = absl::Seconds(10);
 
   // Makes no connection yet.

@@ -17,7 +17,7 @@
 namespace barnabas::rpc {
 
 // A stream that carries less than this counts as broken.
-inline constexpr int64_t kStreamBytesPerSecondMin = 64 * kKiB;
+inline constexpr int64_t kStreamBytesPerSecondMin = kLinkBytesPerSecondMin;
 
 // Whether a message may need more than a second, which every timeout permits.
 inline bool NeedsAnnouncement(uint64_t bytes) {

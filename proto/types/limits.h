@@ -17,6 +17,8 @@ namespace barnabas {
 inline constexpr int64_t kBatchBytesMax = 32 * kMiB;
 // Largest gRPC message: the largest batch and the fields around it.
 inline constexpr int64_t kMessageBytesMax = kBatchBytesMax + kMiB;
+// Timeouts leave time to transfer a message at this rate.
+inline constexpr int64_t kLinkBytesPerSecondMin = 64 * kKiB;
 // Records in one batch. Limits the work per batch and keeps sequence numbers
 // within their range.
 inline constexpr int32_t kRecordsPerBatchMax = 4 * 1000 * 1000;
