@@ -122,6 +122,7 @@ void Coordinator::WatchComparisons() {
 }
 
 void Coordinator::AddFindings(internal::v1::BrokerFaults* faults) {
+  router_.AddFindings(faults);
   if (!checks_restore_) return;
   const image::ClusterImage image = deps_.partitions->image();
   // The broker stays fenced until it has applied an image.

@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "broker/transaction/client_connections.h"
 #include "proto/types/error.h"
-#include "proto/types/host_port.h"
 #include "proto/types/offsets_topic.h"
 
 namespace barnabas::broker {
@@ -39,12 +38,6 @@ absl::Status CoordinatorNotAvailable(const absl::Status& cause) {
           absl::StrCat("the coordinator is not available: ", cause.message()),
           HintOf(cause)),
       kRetryAfterMs);
-}
-
-absl::Status MalformedPeerMessage() {
-  return MakeError(ErrorCode::kProtocolError,
-                   "a message of another broker is malformed",
-                   "check the versions of the brokers");
 }
 
 CallTarget TargetOf(const image::ClusterImage& image,
@@ -103,6 +96,8 @@ void PeerRouter::CallSubject(SubjectCall call, absl::Duration timeout,
 }
 
 void PeerRouter::Serve(const SubjectCall& call, TransactionDone done) {
+  if (call.subject() == SubjectCall::SUBJECT_DETOUR)
+    return paths_.Serve(call.body(), done);
   const auto server = servers_.find(call.subject());
   if (server == servers_.end()) {
     return done(MakeError(
@@ -146,19 +141,9 @@ void PeerRouter::Attempt(uint64_t id) {
                       : state->leader;
   if (named > BrokerId(0)) routed.broker = named;
   if (routed.broker == deps_.self) return deps_.serve(routed.call, done);
-  const image::BrokerState* const broker = image.FindBroker(routed.broker);
-  const image::BrokerEndpoint* const peer =
-      broker == nullptr ? nullptr : broker->FindEndpoint("peer");
-  if (peer == nullptr || deps_.network == nullptr) {
-    return done(MakeError(ErrorCode::kBrokerNotAvailable,
-                          absl::StrCat("broker ", routed.broker.value(),
-                                       " has no listener for other brokers"),
-                          "`barnabas cluster health`"));
-  }
   transaction::Call call = *routed.call;
   call.set_number(attempt);
-  deps_.network->Send(routed.broker, JoinHostPort(peer->host, peer->port),
-                      std::move(call), done);
+  paths_.Send(image, routed.broker, std::move(call), done);
 }
 
 void PeerRouter::OnResult(uint64_t id, uint64_t attempt,
@@ -189,8 +174,7 @@ void PeerRouter::OnResult(uint64_t id, uint64_t attempt,
 
 void PeerRouter::Abandon(Routed& routed) {
   if (routed.attempt == 0) return;
-  if (routed.broker != deps_.self)
-    deps_.network->Forget(routed.broker, routed.attempt);
+  if (routed.broker != deps_.self) paths_.Forget(routed.broker, routed.attempt);
   routed.attempt = 0;
   routed.in_doubt = true;
   routed.error = MakeError(
@@ -250,7 +234,8 @@ void PeerRouter::Tick() {
       Attempt(id);
     }
   }
-  ticking_ = !calls_.empty();
+  const bool probes = !stopped_ && paths_.Tick(image);
+  ticking_ = probes || !calls_.empty();
   if (ticking_) deps_.loop->After(kRouterTick, [this] { Tick(); });
 }
 

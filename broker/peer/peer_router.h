@@ -4,7 +4,7 @@
 // The calls of transactions have fields of their own. Any other subject gets a
 // number in SubjectCall, encodes its calls itself, and registers a server.
 //
-// All methods but Call and CallSubject must be called on the loop.
+// All methods but Call, CallSubject and AddFindings must be called on the loop.
 #ifndef BARNABAS_BROKER_PEER_PEER_ROUTER_H_
 #define BARNABAS_BROKER_PEER_PEER_ROUTER_H_
 
@@ -20,6 +20,7 @@
 #include "absl/time/time.h"
 #include "broker/partition/partition_table.h"
 #include "broker/partition/transaction_calls.h"
+#include "broker/peer/peer_paths.h"
 #include "proto/types/internal_topics.h"
 #include "storage/env/event_loop.h"
 
@@ -32,23 +33,8 @@ using SubjectDone = std::function<void(absl::StatusOr<std::string>)>;
 using SubjectServer =
     std::function<void(const std::string& body, SubjectDone done)>;
 
-// The error for a body that cannot be parsed.
-absl::Status MalformedPeerMessage();
 // Returns COORDINATOR_NOT_AVAILABLE with the message and hint of `cause`.
 absl::Status CoordinatorNotAvailable(const absl::Status& cause);
-
-// The connections to other brokers. Its methods and callbacks run on the loop.
-class PeerNetwork {
- public:
-  virtual ~PeerNetwork() = default;
-
-  // `done` runs at most once, and never within this method.
-  // BROKER_NOT_AVAILABLE if the connection breaks. `call.number()` is unique.
-  virtual void Send(BrokerId broker, const std::string& endpoint,
-                    transaction::Call call, TransactionDone done) = 0;
-  // Nobody waits for this call any more.
-  virtual void Forget(BrokerId broker, uint64_t number) = 0;
-};
 
 // The partition whose leader answers a call.
 struct CallTarget {
@@ -96,6 +82,9 @@ class PeerRouter final : public TransactionCalls {
   // Whether a probe or a `compare` is slow, or has failed since the last call
   // of this method and will be repeated.
   bool TakeComparisonDelayed();
+  void AddFindings(internal::v1::BrokerFaults* faults) {
+    paths_.AddFindings(faults);
+  }
   // Present and later calls fail.
   void Stop();
 
@@ -124,6 +113,7 @@ class PeerRouter final : public TransactionCalls {
 
   const Deps deps_;
 
+  PeerPaths paths_{{deps_.self, deps_.loop, deps_.partitions, deps_.network}};
   std::map<SubjectCall::Subject, SubjectServer> servers_;
   std::map<uint64_t, Routed> calls_;
   uint64_t last_number_ = 0;

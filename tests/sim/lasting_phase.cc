@@ -79,7 +79,7 @@ void LastingPhase::Run() {
   if (deps_.mix.queues) ReviveFirstRecord();
   const absl::Duration until = Now() + deps_.mix.lasting_time;
   CheckWork();
-  if (deps_.mix.transactions && !MayStallCoordinators()) CheckTransaction();
+  if (deps_.mix.transactions) CheckTransaction();
   const Usage before = MeasureUsage();
   int64_t rounds = 0;
   for (; Now() + kRoundInterval < until && !IsBroken(); ++rounds) {
@@ -258,10 +258,6 @@ bool LastingPhase::MayStall(const TopicPartition& key) const {
   return false;
 }
 
-bool LastingPhase::MayStallCoordinators() const {
-  return fault_ == LastingFault::kCutLink;
-}
-
 void LastingPhase::CheckWork() {
   CheckWrite(deps_.steady);
   CheckWrite(deps_.strict);
@@ -403,7 +399,6 @@ void LastingPhase::PrepareQueues() {
 }
 
 void LastingPhase::ReviveFirstRecord() {
-  if (MayStallCoordinators()) return;
   const Offset first(0);
   if (!held_.empty()) {
     Demand("L4: a queue takes no settlement", [this] {
@@ -448,12 +443,8 @@ void LastingPhase::CheckQueue() {
                                        probed_.name};
   deps_.health->OnWaiting(subject);
   const size_t before = owed_.size();
-  if (MayStallCoordinators()) {
-    ReceiveOwed().IgnoreError();
-  } else {
-    Demand("L3: a queue below its limits does not deliver a readable record",
-           [this] { return ReceiveOwed(); });
-  }
+  Demand("L3: a queue below its limits does not deliver a readable record",
+         [this] { return ReceiveOwed(); });
   if (owed_.size() < before) deps_.health->OnProgress(subject);
 }
 

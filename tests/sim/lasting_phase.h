@@ -96,8 +96,6 @@ class LastingPhase {
   bool ReachesStore(BrokerId broker) const;
   // Whether the fault may stop the writes of a partition.
   bool MayStall(const TopicPartition& key) const;
-  // Whether it may stop the calls between leaders and coordinators.
-  bool MayStallCoordinators() const;
 
   // Tries each kind of work once.
   void CheckWork();

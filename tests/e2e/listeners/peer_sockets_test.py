@@ -145,6 +145,63 @@ class SlowLinkTest(unittest.TestCase):
             self.assertNotIn('has been silent', cluster.log(LEADER + 1))
 
 
+class QueueLinkTest(unittest.TestCase):
+    """The other broker reaches the leader only through the relay."""
+
+    def setUp(self):
+        self.cluster = cluster = Cluster(sys.argv[1:4], 2, controllers=1)
+        self.addCleanup(cluster.close)
+        cluster.start_all('')
+        self.relay = self.enterContext(Relay(cluster.port(LEADER, 'peer')))
+        cluster.restart(LEADER, '',
+                        f'listeners.peer.advertised={self.relay.address}')
+
+    def call(self, words, **options):
+        return self.cluster.run(
+            *words.split(), '-b', self.cluster.address(LEADER + 1, 'client'),
+            **options).stdout
+
+    def create_queue(self, jobs, letters):
+        """The arguments are the brokers of its two topics."""
+        for topic, broker in ('t', jobs), ('dlq.q', letters):
+            (self.cluster.folder / 'plan').write_text(f'[[{broker}]]')
+            self.call(f'topic create {topic} --replica-assignment plan '
+                      '-c errors.deadletterqueue.group.enable=true')
+        self.call('queue create q --topic t')
+        self.call('produce t', feed=3 * VALUE)
+
+    def test_a_slow_job_reaches_its_worker(self):
+        self.create_queue(LEADER, LEADER)
+        self.relay.rate = len(VALUE) // 3
+        self.assertTrue(self.call('queue receive q --wait 20s -o name'))
+
+    def test_a_slow_dead_letter_is_written_once(self):
+        self.create_queue(LEADER + 1, LEADER)
+        token = self.call('queue receive q --wait 20s --lease 10m -o name')
+        self.relay.rate = len(VALUE) // 3
+        self.call(f'queue settle q reject {token}')
+        self.call('consume dlq.q -o start -n 1')
+        self.relay.rate = 0
+        # This letter follows all attempts to write the first one.
+        self.call('produce t', feed='last')
+        token = self.call('queue receive q --wait 20s --lease 10m -o name')
+        self.call(f'queue settle q reject {token}')
+        self.assertEqual('last', self.call('consume dlq.q -o 1 -n 1')[:4])
+
+    def test_health_reports_calls_without_a_detour(self):
+        def is_reported():
+            return f'no answer from broker {LEADER}' in self.call(
+                'cluster health', check=False)
+
+        self.create_queue(LEADER, LEADER)
+        backends, self.relay.backends = self.relay.backends, []
+        self.relay.cut('call')
+        self.call('queue receive q --timeout 5s', check=False)
+        wait_for('the finding', is_reported, PATIENCE_S)
+        self.relay.backends = backends
+        wait_for('its end', lambda: not is_reported(), PATIENCE_S)
+
+
 class HangingWriteTest(unittest.TestCase):
     def test_streams_outlast_a_write_on_the_thread_of_the_sockets(self):
         cluster = Cluster(sys.argv[1:4], 3, controllers=1)
