@@ -20,11 +20,13 @@ namespace {
 // evicted record its own chunk.
 class QueueDispatcherTest : public ListenerTest {
  protected:
-  QueueDispatcherTest() : ListenerTest(1, "os", image::kRemoteLevel) {
-    std::vector<std::vector<int32_t>> replicas(kOffsetsPartitions, {2});
+  explicit QueueDispatcherTest(int32_t brokers = 1)
+      : ListenerTest(brokers, "os", image::kRemoteLevel) {
+    std::vector<std::vector<int32_t>> replicas(kOffsetsPartitions,
+                                               {brokers + 1});
     replicas[OffsetsPartitionOf("g").value()] = {1};
     cluster_.builder()
-        .Broker(2)
+        .Broker(brokers + 1)
         .Topic(kOffsetsTopic, replicas)
         .Topic("dead", {{1}});
     cluster_.builder().Set(image::ConfigScope::kTopic,
@@ -150,6 +152,19 @@ class QueueDispatcherTest : public ListenerTest {
   std::shared_ptr<const remote::Manifest> manifest_;
   queue::LeaseId lease_ = 0;
 };
+
+class ReplicatedQueueTest : public QueueDispatcherTest {
+ protected:
+  ReplicatedQueueTest() : QueueDispatcherTest(/*brokers=*/2) {}
+};
+
+TEST_F(ReplicatedQueueTest, AnUnconfirmedTrimLetsTheReplicaWithTheJobsLead) {
+  AddJobs("ab");
+  ASSERT_EQ(Receive(), "0 1");
+  cluster_.Trim(1, Offset(1));
+  cluster_.RunFor(absl::Seconds(20));
+  EXPECT_EQ(cluster_.state().leader, BrokerId(2));
+}
 
 TEST_F(QueueDispatcherTest, RequeueWaitsForItsDownloads) {
   SettleEvicted("abcde", 5, v1::SETTLE_ACTION_ACCEPT);

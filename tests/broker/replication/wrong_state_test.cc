@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/partition/batch_verification.h"
+#include "broker/partition/log_report.h"
 #include "proto/types/error.h"
 #include "proto/types/units.h"
 #include "tests/broker/replication/copying_cluster.h"
@@ -45,6 +46,12 @@ class WrongLeaderTest : public testing::Test {
       1, 3, {{"min.insync.replicas", "2"}}, image::kLogComparisonLevel};
   std::string committed_;
 };
+
+TEST_F(WrongLeaderTest, AMarkOfALaterEpochCommitsNothingInAnOlderCopy) {
+  const auto log = cluster_.PartitionOn(2)->Log().value();
+  EXPECT_EQ(CommittedIn(*log, {Offset(30), LeaderEpoch(0)}), Offset(20));
+  EXPECT_EQ(CommittedIn(*log, {Offset(30), LeaderEpoch(1)}), Offset(0));
+}
 
 TEST_F(WrongLeaderTest, FollowersKeepTheirRecordsAndRefuse) {
   LeadWithAnEmptyLog();
