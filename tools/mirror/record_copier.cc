@@ -167,7 +167,10 @@ int64_t RecordCopier::CopyOnce(const FetchLimits& limits) {
     return 0;
   }
   std::ranges::stable_sort(copying, {}, &Partition::served);
-  const auto fetched = link_.source->Fetch(PositionsOf(copying), limits);
+  FetchLimits adapted = limits;
+  adapted.bytes_max = static_cast<int32_t>(
+      std::min<int64_t>(limits.bytes_max, fetch_bytes_max_));
+  const auto fetched = link_.source->Fetch(PositionsOf(copying), adapted);
   Finish();
   if (!fetched.ok()) {
     for (Partition* partition : copying) Retry(partition, fetched.status());
@@ -281,6 +284,7 @@ void RecordCopier::Append(const Partitions& partitions,
     source.offset = std::max(source.offset, partition.copy.end);
     appending_.push_back(&partition);
   }
+  pending_bytes_ = bytes;
   if (!entries.empty())
     pending_ = link_.target->StartAppend(std::move(entries));
   const absl::Status stored = ChangeAll(link_.target, missed);
@@ -307,9 +311,21 @@ void RecordCopier::ReportMissed(const Partition& partition, int64_t log_start,
   range.set_end(log_start);
 }
 
+void RecordCopier::AdaptFetchSize(absl::Duration waited) {
+  constexpr absl::Duration kQuickAppend = absl::Seconds(1);
+  constexpr absl::Duration kSlowAppend = absl::Seconds(5);
+  if (waited >= kSlowAppend) {
+    fetch_bytes_max_ = std::max(pending_bytes_ / 8, kLinkBytesPerSecondMin);
+  } else if (waited < kQuickAppend) {
+    fetch_bytes_max_ = std::min<int64_t>(2 * fetch_bytes_max_, INT32_MAX);
+  }
+}
+
 void RecordCopier::Finish() {
   if (pending_ == nullptr) return;
+  const absl::Duration begun = link_.host->Now();
   const std::vector<v1::MirrorEnd> ends = std::exchange(pending_, nullptr)();
+  AdaptFetchSize(link_.host->Now() - begun);
   CHECK_EQ(ends.size(), appending_.size()) << "each entry has a result";
   for (size_t i = 0; i < appending_.size(); ++i) {
     const absl::Status result = FromProto(ends[i].error());

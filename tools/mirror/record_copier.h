@@ -88,6 +88,7 @@ class RecordCopier {
   // to `log_start`, and adds them to `changes`.
   void ReportMissed(const Partition& partition, int64_t log_start,
                     std::vector<v1::MirrorTopicChange>* changes);
+  void AdaptFetchSize(absl::Duration waited);
   void OnOutOfRange(const Partitions& partitions);
   void Stop(Partition* partition, const absl::Status& cause);
   void Retry(Partition* partition, const absl::Status& why);
@@ -96,7 +97,11 @@ class RecordCopier {
 
   std::map<PartitionName, Partition> partitions_;
   int64_t rounds_ = 0;
+  // It is low after a slow append, which a link that several copiers share
+  // might never complete.
+  int64_t fetch_bytes_max_ = INT32_MAX;
   // The append in flight.
+  int64_t pending_bytes_ = 0;
   Target::PendingAppend pending_;
   Partitions appending_;
 };

@@ -37,6 +37,7 @@ struct ScriptedSource : sim::MirrorSource {
   absl::StatusOr<Fetched> Fetch(const std::vector<SourcePosition>& positions,
                                 const FetchLimits& limits) override {
     calls.emplace_back("fetch");
+    fetch_bytes_max = limits.bytes_max;
     if (!error.ok()) return std::exchange(error, {});
     return MirrorSource::Fetch(positions, limits);
   }
@@ -48,11 +49,25 @@ struct ScriptedSource : sim::MirrorSource {
   absl::StatusOr<Settings> BrokerSettings() override { return broker_settings; }
 
   std::vector<std::string> calls;
+  int32_t fetch_bytes_max = 0;
   std::function<SourceTopics()> topics_answer;
   std::function<void()> before_acls;
   // For the next call of Fetch or Acls.
   absl::Status error;
   Settings broker_settings;
+};
+
+struct ScriptedTarget : sim::MirrorTarget {
+  using MirrorTarget::MirrorTarget;
+
+  PendingAppend StartAppend(std::vector<v1::MirrorBatches> entries) override {
+    return [this, pending = MirrorTarget::StartAppend(std::move(entries))] {
+      if (during_append) during_append();
+      return pending();
+    };
+  }
+
+  std::function<void()> during_append;
 };
 
 class MirrorFixture : public ::testing::Test, public Host {
@@ -98,7 +113,7 @@ class MirrorFixture : public ::testing::Test, public Host {
   sim::MirrorScheduler scheduler_{1};
   ScriptedSource source_{&scheduler_, {.fetches_by_name = true}};
   sim::MirrorSourceLog& log_ = source_.Create("t", /*compacted=*/false).logs[0];
-  sim::MirrorTarget target_{&scheduler_, &source_};
+  ScriptedTarget target_{&scheduler_, &source_};
   const Link link_{&source_, &target_, this};
   std::string messages_;
 };

@@ -122,6 +122,21 @@ TEST_F(RecordCopierTest, RecordsWaitUntilTheCopyIsNoLongerCompacted) {
   EXPECT_EQ(Copy().end, 6);
 }
 
+TEST_F(RecordCopierTest, FetchesLessWhileAppendsAreSlow) {
+  const auto limit_after = [this](int rounds) {
+    for (int i = 0; i < rounds; ++i) {
+      log_.Produce(1);
+      copier_.CopyOnce({500'000, 500'000});
+      copier_.Finish();
+    }
+    return source_.fetch_bytes_max;
+  };
+  target_.during_append = [this] { Wait(absl::Seconds(6)); };
+  EXPECT_LT(limit_after(2), 100'000);
+  target_.during_append = nullptr;
+  EXPECT_EQ(limit_after(5), 500'000);
+}
+
 TEST_F(RecordCopierTest, KeepsOldRecordsAndStoresTheMissedOffsets) {
   target_.Upgrade();
   Assign(&copier_);
