@@ -83,9 +83,10 @@ absl::StatusOr<mirror::SourceTopics> MirrorProcess::Topics(
 }
 
 std::vector<absl::StatusOr<mirror::SourceSettings>>
-MirrorProcess::TopicSettings(const std::vector<std::string>& names) {
+MirrorProcess::TopicSettings(const std::vector<std::string>& names,
+                             int32_t broker) {
   return CallEach(CallKind::kTopics, names.size(),
-                  [&] { return source_->TopicSettings(names); });
+                  [&] { return source_->TopicSettings(names, broker); });
 }
 
 std::vector<absl::StatusOr<int64_t>> MirrorProcess::Bounds(

@@ -102,7 +102,7 @@ absl::StatusOr<mirror::SourceTopics> MirrorSource::Topics(
 }
 
 std::vector<absl::StatusOr<mirror::SourceSettings>> MirrorSource::TopicSettings(
-    const std::vector<std::string>& names) {
+    const std::vector<std::string>& names, int32_t broker) {
   std::vector<absl::StatusOr<mirror::SourceSettings>> results;
   for (const std::string& name : names) {
     const Topic* const topic = Find(name);

@@ -81,7 +81,7 @@ class MirrorSource : public mirror::Source {
   absl::StatusOr<mirror::SourceTopics> Topics(
       const std::vector<std::string>& names, int32_t broker) override;
   std::vector<absl::StatusOr<mirror::SourceSettings>> TopicSettings(
-      const std::vector<std::string>& names) override;
+      const std::vector<std::string>& names, int32_t broker) override;
   std::vector<absl::StatusOr<int64_t>> Bounds(
       const std::vector<mirror::SourcePosition>& positions,
       mirror::Bound bound) override;

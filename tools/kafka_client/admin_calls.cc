@@ -212,7 +212,7 @@ absl::StatusOr<std::map<mirror::PartitionName, int64_t>> ReplicaSizes(
 }  // namespace
 
 Results<mirror::SourceSettings> ReadTopicSettings(
-    BrokerPool& pool, const std::vector<std::string>& names) {
+    BrokerPool& pool, const std::vector<std::string>& names, int32_t broker) {
   Results<mirror::SourceSettings> results;
   while (results.size() < names.size()) {
     const auto part =
@@ -220,7 +220,7 @@ Results<mirror::SourceSettings> ReadTopicSettings(
     kafka::DescribeConfigsRequest request;
     for (const std::string& name : std::set(part.begin(), part.end()))
       request.resources.push_back({kTopicResource, name, std::nullopt});
-    const auto reply = pool.Call(kAnyBroker, request);
+    const auto reply = pool.Call(broker, request);
     if (!reply.ok()) {
       results.resize(names.size(), reply.status());
       break;

@@ -18,7 +18,7 @@
 namespace barnabas::kafka_client {
 
 Results<mirror::SourceSettings> ReadTopicSettings(
-    BrokerPool& pool, const std::vector<std::string>& names);
+    BrokerPool& pool, const std::vector<std::string>& names, int32_t broker);
 absl::StatusOr<mirror::Settings> ReadBrokerSettings(BrokerPool& pool,
                                                     bool with_defaults);
 

@@ -42,8 +42,8 @@ class PooledSource final : public KafkaSource {
     return TopicsOf(metadata, names);
   }
   Results<mirror::SourceSettings> TopicSettings(
-      const std::vector<std::string>& names) override {
-    return ReadTopicSettings(pool_, names);
+      const std::vector<std::string>& names, int32_t broker) override {
+    return ReadTopicSettings(pool_, names, broker);
   }
 
   Results<int64_t> Bounds(const Positions& positions,

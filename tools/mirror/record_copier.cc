@@ -18,6 +18,15 @@
 #include "tools/mirror/restore_check.h"
 
 namespace barnabas::mirror {
+namespace {
+
+bool MayCompact(const SourceSettings& settings) {
+  const auto policy = settings.effective.find("cleanup.policy");
+  return policy == settings.effective.end() ||
+         policy->second.find("compact") != std::string::npos;
+}
+
+}  // namespace
 
 CopyTasks TasksOf(const CopiedTopics& topics, const SourceTopics& found) {
   CopyTasks tasks;
@@ -226,19 +235,15 @@ void RecordCopier::ConfirmCompaction(const Partitions& partitions) {
     compacted[topic.name()].push_back(partition);
   }
   if (names.empty()) return;
-  const auto settings = link_.source->TopicSettings(names);
+  const auto settings = link_.source->TopicSettings(
+      names, partitions[0]->task.source.leader.broker);
   for (size_t i = 0; i < names.size(); ++i) {
-    // TopicSync reports such an error. It must not keep records from the copy.
-    if (!settings[i].ok()) continue;
-    const auto policy = settings[i]->effective.find("cleanup.policy");
-    if (policy == settings[i]->effective.end() ||
-        policy->second.find("compact") != std::string::npos)
+    // TopicSync reports a refusal, which must not keep records from the copy.
+    if (settings[i].ok() ? MayCompact(*settings[i])
+                         : NeedsOperator(settings[i].status()))
       continue;
     for (Partition* partition : compacted[names[i]])
-      Retry(partition, MakeError(ErrorCode::kVersionMismatch,
-                                 "new records wait until the copy has the "
-                                 "source's new cleanup.policy",
-                                 "wait; runners copy the settings every 30 s"));
+      Retry(partition, settings[i].status());
   }
 }
 

@@ -138,9 +138,9 @@ class Source {
   // It never creates a topic.
   virtual absl::StatusOr<SourceTopics> Topics(
       const std::vector<std::string>& names, int32_t broker) = 0;
-  // Returns the settings of each topic, in order.
+  // Returns the settings of each topic, in order. `broker` is as for Topics.
   virtual std::vector<absl::StatusOr<SourceSettings>> TopicSettings(
-      const std::vector<std::string>& names) = 0;
+      const std::vector<std::string>& names, int32_t broker) = 0;
 
   // These two return one result for each position, in order. The positions may
   // have different leaders. The source finds the topics by their names.

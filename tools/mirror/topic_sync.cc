@@ -67,7 +67,7 @@ std::vector<absl::StatusOr<v1::MirrorTopicChange>> ConfigurationsOf(
     Source* source, const CopiedTopics& topics) {
   if (topics.empty()) return {};
   // The source finds settings by name, so the ids are confirmed afterwards.
-  const auto settings = source->TopicSettings(NamesOf(topics));
+  const auto settings = source->TopicSettings(NamesOf(topics), -1);
   const auto found = source->Topics(NamesOf(topics), -1);
   std::vector<absl::StatusOr<v1::MirrorTopicChange>> changes;
   for (size_t i = 0; i < topics.size(); ++i)

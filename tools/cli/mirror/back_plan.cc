@@ -224,7 +224,7 @@ absl::Status CheckBackRecordAges(Session& session, const BackPlan& plan) {
 }
 
 absl::Status AddBackSettings(mirror::Source& source, BackPlan* plan) {
-  auto settings = source.TopicSettings(mirror::NamesOf(plan->topics));
+  auto settings = source.TopicSettings(mirror::NamesOf(plan->topics), -1);
   plan->warnings.clear();
   for (size_t i = 0; i < settings.size(); ++i) {
     RETURN_IF_ERROR(settings[i].status());

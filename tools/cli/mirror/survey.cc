@@ -237,7 +237,7 @@ absl::StatusOr<SurveyedSource> SurveySource(Session& session,
   std::vector<std::string> names;
   names.reserve(found.topics.size());
   for (const auto& [name, topic] : found.topics) names.push_back(name);
-  auto settings = source.TopicSettings(names);
+  auto settings = source.TopicSettings(names, -1);
   for (size_t i = 0; i < names.size(); ++i) {
     if (settings[i].ok()) {
       found.settings[names[i]] = std::move(settings[i]->effective);

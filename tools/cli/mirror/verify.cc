@@ -162,12 +162,13 @@ class MirrorVerifier {
     ASSIGN_OR_RETURN(const auto admin,
                      Connect(session_, open_.target->options()));
     const std::vector<std::string> names = mirror::NamesOf(copying_);
-    auto originals = open_.source->TopicSettings(names);
+    auto originals = open_.source->TopicSettings(names, -1);
     const int64_t before = differences_;
     for (size_t i = 0; i < names.size(); ++i) {
       if (!originals[i].ok()) {
         ASSIGN_OR_RETURN(originals[i], Read("reading the source", [&] {
-                           return open_.source->TopicSettings({names[i]})[0];
+                           return open_.source->TopicSettings({names[i]},
+                                                              -1)[0];
                          }));
       }
       const auto wanted = mirror::CopiedSettingsOf(originals[i]->effective);
