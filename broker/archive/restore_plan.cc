@@ -56,17 +56,20 @@ void RestoreCut(const Cut& cut, int64_t version, image::DeltaState& state) {
   state.next().remote = state.next().remote.Set(key, remote);
 }
 
+bool LacksLastRecords(const Cut& cut) {
+  return cut.coverage() != Cut::COVERAGE_COMPLETE &&
+         cut.end() >
+             std::max({cut.start(), cut.remote().end(), cut.chain().end()});
+}
+
 // Runners continue at the end of a copy, so neither they nor a promotion would
 // notice that it lacks earlier records.
 void StopCopy(int64_t version, image::TopicState& topic) {
   if (!topic.IsReadOnly() || topic.mirror->failed_over()) return;
-  constexpr char kCause[] =
-      "this cluster was restored without some records of the copy, which only "
-      "mirror recopy brings back";
   const auto copy = std::make_shared<v1::MirrorTopic>(*topic.mirror);
-  if (copy->cause().ends_with(kCause)) return;
-  copy->set_cause(
-      absl::StrCat(copy->cause(), copy->cause().empty() ? "" : "; ", kCause));
+  if (copy->cause().ends_with(image::kIncompleteCopyCause)) return;
+  copy->set_cause(absl::StrCat(copy->cause(), copy->cause().empty() ? "" : "; ",
+                               image::kIncompleteCopyCause));
   copy->set_state(v1::MIRROR_STATE_STOPPED);
   copy->set_state_version(version);
   topic.mirror = copy;
@@ -111,8 +114,7 @@ absl::StatusOr<image::ClusterImage> PlanRestoredImage(
     const bool lost = manifest.has_value() &&
                       inputs.missing.contains(manifest->NameIn(KeyOf(cut)));
     RestoreCut(lost ? WithoutChunks(cut) : cut, inputs.version, state);
-    if (cut.end() > cut.start() &&
-        (lost || cut.coverage() != Cut::COVERAGE_COMPLETE))
+    if (lost || LacksLastRecords(cut))
       StopCopy(inputs.version, state.ChangeTopic(KeyOf(cut).topic));
   }
   const auto store = std::make_shared<image::RemoteStore>();

@@ -35,6 +35,11 @@ inline constexpr size_t kRecoveryPieceBytes = size_t{8} << 20;
 // Recovery keeps the producer ids below this number.
 inline constexpr int64_t kRecoveredProducerIdEnd = int64_t{1} << 46;
 
+// A restore stops the incomplete copies of mirrors. Their cause ends with this
+// text.
+inline constexpr char kIncompleteCopyCause[] =
+    "this cluster was restored without some records of the copy";
+
 struct RecoveryInputs {
   ClusterImage source;
   // Images with entries that the source lacks.

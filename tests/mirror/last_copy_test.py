@@ -1,5 +1,6 @@
 """A mirror deletes no record that may be the last copy."""
 
+import json
 import time
 import unittest
 
@@ -33,6 +34,20 @@ class LastCopyTest(unittest.TestCase):
         self.new.barnabas('config set cluster retention.bytes=1GiB --yes')
         self.assertEqual(
             '-1', Side(self.new).settings_of('own')['retention.bytes'])
+
+    def test_a_copy_that_a_restore_has_stopped_is_only_copied_again(self):
+        self.source.create_topic('gap')
+        mirror = self.copy('gap')
+        stop = json.dumps({'name': 'gap', 'topics': [{
+            'topic': 'gap', 'topicId': mirror.topics()['gap']['id'],
+            'action': 'MIRROR_ACTION_STOP', 'cause':
+            'this cluster was restored without some records of the copy'}]})
+        self.new.barnabas(f"rpc Mirrors/AlterMirror -d '{stop}'")
+        mirror.await_state('gap', 'stopped')
+        self.assertIn('DIFFERS', mirror.call('verify', fails=True))
+        self.assertIn('mirror recopy', mirror.call('resume', fails=True))
+        mirror.call('recopy', 'gap --yes')
+        mirror.call('run', '-e')
 
     def test_recopy_names_what_only_the_copy_has(self):
         self.source.create_topic('again')

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "metadata/image/recovery.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
@@ -82,15 +83,23 @@ bool IsStoppedByRestore(const CopiedTopic& topic) {
          topic.copy().cause().starts_with(kRestoredCause);
 }
 
+bool IsIncompleteCopy(const CopiedTopic& topic) {
+  return topic.copy().state() == v1::MIRROR_STATE_STOPPED &&
+         topic.copy().cause().ends_with(image::kIncompleteCopyCause);
+}
+
 absl::Status StoppedError(const CopiedTopic& topic) {
   return MakeError(
       ErrorCode::kWrongMirrorState,
       "topic " + topic.name() + " has stopped: " + topic.copy().cause(),
-      absl::StrCat("keep the copy with mirror failover, replace it with mirror "
-                   "recopy, or ",
-                   IsStoppedByRestore(topic)
-                       ? "use mirror resume --allow-record-loss"
-                       : "repair the source and use mirror resume"));
+      IsIncompleteCopy(topic)
+          ? "copy it again with mirror recopy"
+          : absl::StrCat(
+                "keep the copy with mirror failover, replace it with mirror "
+                "recopy, or ",
+                IsStoppedByRestore(topic)
+                    ? "use mirror resume --allow-record-loss"
+                    : "repair the source and use mirror resume"));
 }
 
 bool NeedsOperator(const absl::Status& failure) {

@@ -73,6 +73,8 @@ absl::Status CheckOriginal(const std::string& name, const std::string& id,
 // Unlike a field, the text can be stored at every feature level.
 inline constexpr char kRestoredCause[] = "the source was restored";
 bool IsStoppedByRestore(const CopiedTopic& topic);
+// Returns true if a restore of the target has stopped it. It cannot be resumed.
+bool IsIncompleteCopy(const CopiedTopic& topic);
 // Says why a topic has stopped, and what the operator can do.
 absl::Status StoppedError(const CopiedTopic& topic);
 CopiedTopics TopicsIn(const v1::DescribedMirror& mirror, v1::MirrorState state);

@@ -70,6 +70,8 @@ TEST_F(RestorePlanTest, ACopyThatLacksRecordsIsStopped) {
   EXPECT_EQ(state_with(Cut::COVERAGE_COMPLETE), v1::MIRROR_STATE_COPYING);
   EXPECT_EQ(state_with(Cut::COVERAGE_PARTIAL), v1::MIRROR_STATE_STOPPED);
   EXPECT_EQ(state_with(Cut::COVERAGE_UNSPECIFIED), v1::MIRROR_STATE_STOPPED);
+  cut_.mutable_remote()->set_end(cut_.end());
+  EXPECT_EQ(state_with(Cut::COVERAGE_UNSPECIFIED), v1::MIRROR_STATE_COPYING);
 }
 
 }  // namespace

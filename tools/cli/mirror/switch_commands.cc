@@ -238,6 +238,9 @@ absl::Status ResumeTopics(Session& session, const SwitchFlags& flags) {
     return MakeError(ErrorCode::kNothingToChange,
                      "none of the topics has stopped",
                      "barnabas mirror describe " + flags.source.name);
+  for (const mirror::CopiedTopic& topic : topics) {
+    if (mirror::IsIncompleteCopy(topic)) return mirror::StoppedError(topic);
+  }
   if (flags.allow_record_loss) {
     RETURN_IF_ERROR(
         mirror::AcceptRecordLoss(open.link(), topics, session.dry_run()));

@@ -119,7 +119,10 @@ class MirrorVerifier {
       copy_differs_ |= !promoted && CodeOf(error) == ErrorCode::kCorruptRecord;
     }
     if (topic.copy().state() == v1::MIRROR_STATE_STOPPED)
-      Add("topic", name, mirror::IsStoppedByRestore(topic) ? "DIFFERS" : "NOTE",
+      Add("topic", name,
+          mirror::IsStoppedByRestore(topic) || mirror::IsIncompleteCopy(topic)
+              ? "DIFFERS"
+              : "NOTE",
           "it has stopped: " + topic.copy().cause());
     if (IsReturning(topic)) Add("topic", name, "DIFFERS", topic.copy().cause());
     if (!found.errors.empty()) return;
