@@ -244,6 +244,22 @@ class InputProducer {
   }
 
  private:
+  // Only this producer can learn an unknown outcome, by repeating the call.
+  absl::Status Commit() {
+    const absl::Duration until =
+        session_.clock().Monotonic() +
+        session_.flags().timeout.value_or(absl::Seconds(30));
+    while (true) {
+      absl::Status status = producer_.Commit(/*await_visible=*/true);
+      if (CodeOf(status) != ErrorCode::kRequestTimedOut) return status;
+      if (session_.clock().Monotonic() >= until ||
+          session_.interrupt().WaitFor(absl::Milliseconds(200)))
+        return WithHint(status,
+                        "the transaction may still commit; check with barnabas "
+                        "txn describe before you send the records again");
+    }
+  }
+
   // Commits only if the whole input was read and stored.
   absl::Status EndTransaction(absl::Status so_far) {
     // The report has the errors of the records.
@@ -251,7 +267,7 @@ class InputProducer {
     so_far.Update(report_.Verdict());
     const int signal = session_.interrupt().signal();
     if (so_far.ok() && signal == 0) {
-      RETURN_IF_ERROR(producer_.Commit(/*await_visible=*/true));
+      RETURN_IF_ERROR(Commit());
       absl::MutexLock lock(&print_);
       session_.out().WriteVerbatim(uncommitted_output_);
       session_.PrintLine(absl::StrCat(
