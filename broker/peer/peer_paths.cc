@@ -154,8 +154,7 @@ void PeerPaths::Serve(const std::string& body, const TransactionDone& done) {
     done(std::move(wrapped));
   };
   const BrokerId broker(detour.broker_id());
-  const uint64_t number = --own_number_;
-  detour.mutable_call()->set_number(number);
+  const uint64_t number = detour.call().number();
   const env::TimerId timer = deps_.loop->After(kPassedTimeout, [=, this] {
     deps_.network->Forget(broker, number);
     reply(NoPathTo(broker, "did not answer in time"));
@@ -183,9 +182,10 @@ bool PeerPaths::Tick(const image::ClusterImage& image) {
     if (now >= silence.stalled_since + kFindingAfter) stalled.push_back(broker);
     if (now - silence.probed_at < kProbeAfter) continue;
     silence.probed_at = now;
-    deps_.network->Forget(broker, std::exchange(silence.probe, --own_number_));
+    deps_.network->Forget(broker,
+                          std::exchange(silence.probe, --probe_number_));
     // Any answer ends the silence, also the refusal of an older broker.
-    SendDirectly(image, broker, WrapDetour(own_number_, {}),
+    SendDirectly(image, broker, WrapDetour(probe_number_, {}),
                  [](const auto&) {});
   }
   const absl::MutexLock lock(&mutex_);

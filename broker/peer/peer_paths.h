@@ -99,8 +99,8 @@ class PeerPaths {
   // The third broker of each call on a detour, by the number of the call.
   std::map<uint64_t, BrokerId> detours_;
   int passed_calls_ = 0;
-  // It counts down, so that its numbers differ from those of the caller.
-  uint64_t own_number_ = UINT64_MAX;
+  // It counts down, so that probes have other numbers than all calls.
+  uint64_t probe_number_ = UINT64_MAX;
 
   absl::Mutex mutex_;
   std::vector<BrokerId> stalled_ ABSL_GUARDED_BY(mutex_);

@@ -20,6 +20,7 @@
 #include "absl/time/time.h"
 #include "broker/partition/partition_table.h"
 #include "broker/partition/transaction_calls.h"
+#include "broker/peer/call_order.h"
 #include "broker/peer/peer_paths.h"
 #include "proto/types/internal_topics.h"
 #include "storage/env/event_loop.h"
@@ -116,7 +117,8 @@ class PeerRouter final : public TransactionCalls {
   PeerPaths paths_{{deps_.self, deps_.loop, deps_.partitions, deps_.network}};
   std::map<SubjectCall::Subject, SubjectServer> servers_;
   std::map<uint64_t, Routed> calls_;
-  uint64_t last_number_ = 0;
+  uint64_t last_number_ =
+      FirstCallNumber(deps_.self, deps_.loop->clock().Wall());
   bool ticking_ = false;
   bool stopped_ = false;
   bool comparison_failed_ = false;

@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "barnabas/internal/v1/transaction_state.grpc.pb.h"
+#include "broker/peer/call_order.h"
 #include "broker/routing/group_router.h"
 #include "broker/routing/write_charge.h"
 #include "broker/service/grpc_call.h"
@@ -25,9 +26,11 @@ constexpr size_t kSharedBodyMax = 1024;
 class ExchangeStream final : public RawStream {
  public:
   ExchangeStream(const ServiceContext* context, rpc::CallSeries* calls,
-                 grpc::CallbackServerContext* call)
+                 grpc::CallbackServerContext* call,
+                 std::shared_ptr<CallOrder> order)
       : RawStream(context->streams, context->held, calls, call),
-        groups_(context->groups) {}
+        groups_(context->groups),
+        order_(std::move(order)) {}
 
  private:
   void OnMessage(const grpc::ByteBuffer& message) override {
@@ -36,7 +39,12 @@ class ExchangeStream final : public RawStream {
     if (!read.ok()) return End(read);
     // The next message is read afterwards, which limits the tasks.
     groups_->loop()->PostAlways([this, self = shared_from_this(), calls] {
+      const absl::Duration now = groups_->loop()->clock().Monotonic();
       for (const transaction::Call& call : calls->calls()) {
+        if (const absl::Status late = order_->Admit(call, now); !late.ok()) {
+          Answer(call.number(), late);
+          continue;
+        }
         groups_->coordinator().Serve(
             {calls, &call}, [this, self, number = call.number()](
                                 absl::StatusOr<transaction::Answer> answer) {
@@ -81,6 +89,7 @@ class ExchangeStream final : public RawStream {
 
   GroupRouter* const groups_;
   // Accessed on the loop of the coordinator only.
+  const std::shared_ptr<CallOrder> order_;
   internal::v1::ExchangeResponse unsent_;
 };
 
@@ -97,7 +106,7 @@ class TransactionPeerService final
   grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* Exchange(
       grpc::CallbackServerContext* call) override {
     const auto stream =
-        std::make_shared<ExchangeStream>(context_, calls_, call);
+        std::make_shared<ExchangeStream>(context_, calls_, call, order_);
     stream->Begin();
     return stream.get();
   }
@@ -114,6 +123,7 @@ class TransactionPeerService final
  private:
   const ServiceContext* const context_;
   rpc::CallSeries* const calls_;
+  const std::shared_ptr<CallOrder> order_ = std::make_shared<CallOrder>();
 };
 
 }  // namespace

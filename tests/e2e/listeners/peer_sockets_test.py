@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import pathlib
+import queue
 import socket
 import ssl
 import struct
@@ -10,6 +11,7 @@ import subprocess
 import sys
 import unittest
 
+import grpc
 from harness.commands import wait_for
 from harness.proxy import Proxy
 from tls_cluster import HOST, PATIENCE_S, Cluster
@@ -200,6 +202,30 @@ class QueueLinkTest(unittest.TestCase):
         wait_for('the finding', is_reported, PATIENCE_S)
         self.relay.backends = backends
         wait_for('its end', lambda: not is_reported(), PATIENCE_S)
+
+
+class CallOrderTest(unittest.TestCase):
+    def test_an_overtaken_call_is_refused_on_another_stream(self):
+        cluster = Cluster(sys.argv[1:4], 1, controllers=1)
+        self.addCleanup(cluster.close)
+        cluster.start_all('')
+        channel = self.enterContext(grpc.insecure_channel(
+            cluster.address(LEADER, 'peer'), [('grpc.enable_http_proxy', 0)]))
+        exchange = channel.stream_stream(
+            '/barnabas.internal.v1.TransactionPeer/Exchange')
+
+        def is_refused(count):
+            # The only field of this call is the number (8 << 44) + count.
+            call = bytes([8, 0x80 | count]) + 5 * b'\x80' + b'\x20'
+            requests = queue.SimpleQueue()
+            requests.put(bytes([10, len(call)]) + call)
+            try:
+                return b'too late' in next(exchange(iter(requests.get, None),
+                                                    timeout=PATIENCE_S))
+            finally:
+                requests.put(None)
+
+        self.assertEqual([False, True, False], list(map(is_refused, (2, 1, 3))))
 
 
 class HangingWriteTest(unittest.TestCase):
