@@ -62,6 +62,12 @@ bool LacksLastRecords(const Cut& cut) {
              std::max({cut.start(), cut.remote().end(), cut.chain().end()});
 }
 
+bool LacksObjects(const Objects& missing, const Cut& cut) {
+  const std::string folder = cut.topic_id() + "/";
+  const auto first = missing.lower_bound(folder);
+  return first != missing.end() && first->first.starts_with(folder);
+}
+
 // Runners continue at the end of a copy, so neither they nor a promotion would
 // notice that it lacks earlier records.
 void StopCopy(int64_t version, image::TopicState& topic) {
@@ -114,7 +120,7 @@ absl::StatusOr<image::ClusterImage> PlanRestoredImage(
     const bool lost = manifest.has_value() &&
                       inputs.missing.contains(manifest->NameIn(KeyOf(cut)));
     RestoreCut(lost ? WithoutChunks(cut) : cut, inputs.version, state);
-    if (lost || LacksLastRecords(cut))
+    if (LacksObjects(inputs.missing, cut) || LacksLastRecords(cut))
       StopCopy(inputs.version, state.ChangeTopic(KeyOf(cut).topic));
   }
   const auto store = std::make_shared<image::RemoteStore>();

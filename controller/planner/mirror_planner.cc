@@ -19,6 +19,7 @@
 #include "controller/planner/topic_planner.h"
 #include "metadata/config/effective.h"
 #include "metadata/image/features.h"
+#include "metadata/image/recovery.h"
 #include "metadata/image/schema_state.h"
 #include "metadata/view/mirror_board.h"
 #include "proto/types/error.h"
@@ -345,6 +346,9 @@ class MirrorPlan {
           absl::AsciiStrToLower(absl::StripPrefix(
               v1::MirrorState_Name(copy.state()), "MIRROR_STATE_")),
           copy.failed_over() ? " by a failover" : ""));
+    if (action == v1::MIRROR_ACTION_RESUME &&
+        copy.cause().ends_with(image::kIncompleteCopyCause))
+      return WrongState(copy.cause() + ", so it needs mirror recopy");
     const bool moves = *next != copy.state();
     if (moves && change.has_version() &&
         change.version() != copy.state_version())

@@ -27,6 +27,7 @@ class RestorePlanTest : public testing::Test {
     inputs.voters = {{NodeId(9), image::TestId(9), "host", 1}};
     inputs.brokers = {*builder_.image().FindBroker(BrokerId(1))};
     inputs.claims = catalog_.claims;
+    inputs.missing = missing_;
     image::ClusterImage restored = PlanRestoredImage(point_, inputs).value();
     catalog_.Add(ClaimOf(restored));
     return restored;
@@ -36,6 +37,7 @@ class RestorePlanTest : public testing::Test {
   Point point_;
   Cut& cut_ = *point_.add_partitions();
   Catalog catalog_;
+  Objects missing_;
 };
 
 TEST_F(RestorePlanTest, EachRestoreOfAPointHasItsOwnEpochsAndIds) {
@@ -72,6 +74,10 @@ TEST_F(RestorePlanTest, ACopyThatLacksRecordsIsStopped) {
   EXPECT_EQ(state_with(Cut::COVERAGE_UNSPECIFIED), v1::MIRROR_STATE_STOPPED);
   cut_.mutable_remote()->set_end(cut_.end());
   EXPECT_EQ(state_with(Cut::COVERAGE_UNSPECIFIED), v1::MIRROR_STATE_COPYING);
+  missing_[image::TestId(77).ToString() + "/0/chunk"] = 1;
+  EXPECT_EQ(state_with(Cut::COVERAGE_COMPLETE), v1::MIRROR_STATE_COPYING);
+  missing_[cut_.topic_id() + "/0/chunk"] = 1;
+  EXPECT_EQ(state_with(Cut::COVERAGE_COMPLETE), v1::MIRROR_STATE_STOPPED);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 
 #include "controller/planner/topic_planner.h"
 #include "metadata/image/features.h"
+#include "metadata/image/recovery.h"
 #include "metadata/image/schema_state.h"
 #include "metadata/image/snapshot_bytes.h"
 #include "metadata/view/mirror_board.h"
@@ -106,6 +107,14 @@ TEST_F(MirrorPlannerTest, ACancellationEndsAnEarlierPromotion) {
   stale.set_version(Topic()->mirror->state_version());
   Do("RESUME");
   EXPECT_EQ(Do("CLOSE", stale), "WRONG_MIRROR_STATE");
+}
+
+TEST_F(MirrorPlannerTest, AnIncompleteCopyIsNotResumed) {
+  Do("COPY");
+  v1::MirrorTopicChange stop;
+  stop.set_cause(image::kIncompleteCopyCause);
+  ASSERT_EQ(Do("STOP", stop), "");
+  EXPECT_EQ(Do("RESUME"), "WRONG_MIRROR_STATE");
 }
 
 TEST_F(MirrorPlannerTest, AnOrdinaryTopicNeverBecomesACopy) {
