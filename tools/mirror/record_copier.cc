@@ -242,8 +242,12 @@ void RecordCopier::ConfirmCompaction(const Partitions& partitions) {
     if (settings[i].ok() ? MayCompact(*settings[i])
                          : NeedsOperator(settings[i].status()))
       continue;
-    for (Partition* partition : compacted[names[i]])
-      Retry(partition, settings[i].status());
+    absl::Status why = settings[i].status();
+    why.Update(MakeError(
+        ErrorCode::kVersionMismatch,
+        "its new records wait until the copy has the new cleanup.policy",
+        "if this lasts, see mirror describe for topics that have stopped"));
+    for (Partition* partition : compacted[names[i]]) Retry(partition, why);
   }
 }
 

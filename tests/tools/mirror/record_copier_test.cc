@@ -117,6 +117,7 @@ TEST_F(RecordCopierTest, RecordsWaitUntilTheCopyIsNoLongerCompacted) {
   log_.Produce(1);
   CopyWithNewCopier();
   EXPECT_EQ(Copy().end, 5);
+  EXPECT_THAT(messages_, testing::HasSubstr("its new records wait"));
   SyncTopics();
   CopyWithNewCopier();
   EXPECT_EQ(Copy().end, 6);
