@@ -3,6 +3,7 @@
 #include <glog/logging.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "absl/strings/str_cat.h"
@@ -18,6 +19,8 @@ namespace barnabas::broker {
 namespace {
 
 constexpr int64_t kBacklogChunksMax = 4;
+// One fault of the network can break all uploads that are in progress.
+constexpr int kBundleRepeatsMax = 2 * kBundleUploadsMax;
 
 // The plain series is written first, because its holds delay eviction. Each
 // large compacted partition gets a number from kFirstOwnSeries on.
@@ -70,6 +73,8 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
     if (given_up_) return reply_(NotYet("the restore point was given up"));
     CHECK(bytes_.empty() && uploads_ == 0)
         << "O5: all pieces of the answer are uploaded";
+    for (const auto& [index, bundle] : repeated_)
+      *answer_.mutable_bundles(index) = bundle;
     for (size_t i = 0; i < parts_.size(); ++i) {
       const auto& pieces = parts_[i].cut->pieces();
       if (i >= done_ ||
@@ -150,13 +155,28 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
     const int index = answer_.bundles_size();
     *answer_.add_bundles() = context_->BeginBundle(stamp_, std::ssize(bytes_));
     ++uploads_;
-    context_->archive().Put(
-        answer_.bundles(index).name(), std::exchange(bytes_, {}),
-        std::bind_front(&BundleWriter::OnUploaded, shared_from_this(), index));
+    Upload(index, answer_.bundles(index).name(),
+           std::make_shared<std::string>(std::exchange(bytes_, {})));
     Continue();
   }
 
-  void OnUploaded(int bundle, const absl::Status& status) {
+  void Upload(int bundle, const std::string& name,
+              const std::shared_ptr<const std::string>& bytes) {
+    context_->archive().Put(name, *bytes,
+                            std::bind_front(&BundleWriter::OnUploaded,
+                                            shared_from_this(), bundle, bytes));
+  }
+
+  void OnUploaded(int bundle, const std::shared_ptr<const std::string>& bytes,
+                  const absl::Status& status) {
+    // One failed write must not cost all bundles of a large partition. The name
+    // is new, because that write may still take effect.
+    if (!status.ok() && repeats_left_ > 0 && failure_.ok() && !given_up_) {
+      --repeats_left_;
+      repeated_[bundle] = context_->BeginBundle(stamp_, std::ssize(*bytes));
+      return Upload(bundle, repeated_[bundle].name(), bytes);
+    }
+    if (status.ok()) repeats_left_ = kBundleRepeatsMax;
     --uploads_;
     ++*progress_;
     if (!status.ok()) failed_.insert(bundle);
@@ -248,6 +268,10 @@ class BundleWriter : public std::enable_shared_from_this<BundleWriter> {
   bool filling_ = false;
   bool given_up_ = false;
   int uploads_ = 0;
+  // It stays 0 until the store has accepted a bundle.
+  int repeats_left_ = 0;
+  // These replace the bundles of the answer that have the same index.
+  std::map<int, internal::v1::Bundle> repeated_;
   std::set<int> failed_;
   absl::Status failure_;
 

@@ -18,7 +18,7 @@
 
 namespace barnabas::broker {
 
-// This number of bundles is uploaded and in memory at a time.
+// This number of bundles is uploaded at a time. Each is in memory twice.
 inline constexpr int kBundleUploadsMax = 4;
 
 // A counter that grows with each piece that is read and each bundle that is

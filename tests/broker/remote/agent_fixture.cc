@@ -41,7 +41,7 @@ class AgentFixture::Node final : public object::ObjectStore,
                 .data_dir = "d",
                 .registry = &registry_,
                 .seed = static_cast<uint64_t>(id),
-                .sizes = {.chunk_bytes = 64}}) {
+                .sizes = {.chunk_bytes = 64, .block_bytes = 64}}) {
     router_.SetServer(SubjectCall::SUBJECT_REMOTE,
                       std::bind_front(&Node::Serve, this));
   }
@@ -52,6 +52,10 @@ class AgentFixture::Node final : public object::ObjectStore,
            ObjectStore::Done done) override {
     if (!Admits(name, false, done)) return;
     test_->sent_.push_back(name);
+    const int nth = faults_.refuses_each_nth_bundle;
+    if (nth > 0 && name.starts_with("bundles/") &&
+        test_->Sent("bundles/") % nth == 0)
+      return done(MakeError(ErrorCode::kRemoteUnavailable, "the write broke"));
     if (Applies(name, faults_.damages_writes)) ++bytes.front();
     if (Admits(name, faults_.writes_late || faults_.loses_write_answers, done))
       return test_->store_.Put(name, std::move(bytes), done);

@@ -35,6 +35,8 @@ class AgentFixture : public testing::Test {
     bool loses_write_answers = false;
     // A write fails, and takes effect five seconds later.
     bool writes_late = false;
+    // With the value N, every Nth write of a bundle fails.
+    int refuses_each_nth_bundle = 0;
     // The controllers do not answer the broker's proposals of manifests.
     bool delays_commits = false;
     // The broker ignores the newer fields of the calls that it receives.

@@ -81,6 +81,18 @@ TEST_F(PointKeeperTest, ASlowUploadOutlastsTheTimeoutAndALostAnswer) {
   EXPECT_EQ(results, 2);
 }
 
+TEST_F(PointKeeperTest, SingleFailedWritesDoNotRestartALargePartition) {
+  faults_[1].refuses_each_nth_bundle = 10;
+  for (int i = 0; i < 40; ++i)
+    cluster_.ProduceKeyed(1, ++produced_, std::to_string(i), "value");
+  EXPECT_THAT(PointWithin(20), HasSubstr("complete"));
+  EXPECT_GT(Sent("bundles/"), 20);
+  archive::Point point;
+  ASSERT_TRUE(point.ParseFromString(objects()[NewestName()]));
+  for (const internal::v1::Bundle& each : point.bundles())
+    EXPECT_EQ(Stored(each.name()), 1);
+}
+
 TEST_F(PointKeeperTest, AnUploadThatHangsIsGivenUp) {
   cluster_.Elect(2, {1, 2});
   RunSeconds(10);
