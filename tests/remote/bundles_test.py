@@ -49,6 +49,16 @@ class BundlesTest(unittest.TestCase):
                 f'topic alter {topic} -c remote.log.copy.disable=true')
         self.check_deletion_and_restore()
 
+    def test_commands_pass_over_a_broker_without_the_store(self):
+        nodes = self.nodes
+        nodes.stop(100)
+        nodes.section = {'url': str(nodes.folder / 'unmounted')}
+        nodes.start(100)
+        nodes.wait_for('its refusal', lambda: 'unmounted' in nodes.run(
+            'barnabas remote check 2>&1', check=False).stdout)
+        self.assertIn('COMPLETE', nodes.cli('remote points'))
+        nodes.cli('remote verify')
+
     def test_damaged_pieces_are_uploaded_again(self):
         for name in self.bundles_with(b'-t0'):
             self.store.put(name, self.store.get(name).replace(b'of', b'in'))

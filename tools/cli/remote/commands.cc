@@ -17,6 +17,9 @@ namespace {
 
 using RemoteStub = v1::Remote::Stub;
 
+// If this number of brokers cannot use the store, it is probably down.
+constexpr int kStoreRefusalsMax = 3;
+
 // The timeout without --timeout of the calls that wait for the store.
 constexpr absl::Duration kStoreTimeout = absl::Minutes(10);
 
@@ -43,12 +46,16 @@ absl::StatusOr<Response> AskAnyBroker(Session& session,
   absl::StatusOr<Response> answer =
       MakeError(ErrorCode::kBrokerNotAvailable, "the cluster has no broker",
                 "barnabas cluster health");
+  absl::Status refusal;
+  int refusals = 0;
   for (const BrokerTarget& each : brokers) {
     answer = AskBroker(session, each, method);
-    if (!absl::IsUnavailable(answer.status()) ||
-        CodeOf(answer.status()) == ErrorCode::kRemoteUnavailable)
-      break;
+    if (!absl::IsUnavailable(answer.status())) return answer;
+    if (CodeOf(answer.status()) != ErrorCode::kRemoteUnavailable) continue;
+    refusal.Update(answer.status());
+    if (++refusals == kStoreRefusalsMax) break;
   }
+  RETURN_IF_ERROR(refusal);
   return answer;
 }
 
