@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <cstdlib>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -19,6 +20,9 @@ namespace {
 
 // The assignor of Kafka Streams, whose assignments contain tasks.
 constexpr char kStreamsProtocol[] = "stream";
+// An older assignment with unknown partitions names a deleted topic, and not
+// one that this broker has yet to learn of.
+constexpr int64_t kMetadataLagMsMax = 10'000;
 
 // Some libraries put user data into the assignments of these assignors, but
 // their members also work without it.
@@ -148,6 +152,19 @@ absl::StatusOr<std::map<std::string, Member>> PlanMixedMembers(
     member.current.epoch = member.current.previous_epoch = epoch;
     member.target.partitions =
         ExistingPartitionsOf(assignment->assigned_partitions, image);
+    size_t assigned = 0;
+    for (const auto& topic : assignment->assigned_partitions)
+      assigned += topic.partitions.size();
+    // Such a partition would get a second owner when the metadata arrives (G1).
+    if (assigned > member.target.partitions.size() &&
+        std::abs(now.wall_ms - classic.changed_ms()) < kMetadataLagMsMax) {
+      return MakeError(
+          ErrorCode::kCoordinatorNotAvailable,
+          absl::StrCat("the classic members of group ", group.name(),
+                       " read partitions that this broker does "
+                       "not know yet"),
+          "join again in a few seconds");
+    }
     for (const TopicPartition& key : member.target.partitions) {
       if (!taken.insert(key).second)
         return CannotMix(group, "several of them read the same partition");

@@ -157,6 +157,18 @@ TEST_F(MixedGroupTest, OthersWaitForTheEndOfAClassicRebalance) {
   EXPECT_EQ(Answer(JoinBeat("new")).error_code, Error::kNone);
 }
 
+TEST_F(MixedGroupTest, G1OthersWaitForThePartitionsOfAClassicAssignment) {
+  Joins(old_);
+  Syncs(old_, {0, 99});
+  EXPECT_EQ(Answer(JoinBeat("new")).error_code,
+            Error::kCoordinatorLoadInProgress);
+  for (int i = 0; i < 2; ++i) {
+    Pass(5);
+    EXPECT_EQ(Beats(old_), Error::kNone);
+  }
+  EXPECT_EQ(Answer(JoinBeat("new")).error_code, Error::kNone);
+}
+
 TEST_F(MixedGroupTest, ItBecomesClassicWithoutARefusedCommit) {
   StartMixed();
   Answer(BeatOf("new", -1));
