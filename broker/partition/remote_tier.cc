@@ -12,6 +12,8 @@
 namespace barnabas::broker {
 namespace {
 
+constexpr absl::Duration kSlowDownload = absl::Seconds(5);
+
 // The largest timestamp of the entries that overlap `range`.
 int64_t NewestIn(const remote::Manifest& manifest, OffsetRange range) {
   int64_t newest_ms = remote::kAnyTime;
@@ -142,7 +144,27 @@ ReadStatusOr<std::shared_ptr<RemoteTier::Slice>> RemoteTier::ReadBlock(
         if (const auto alive = owner.lock())
           OnDownloaded(from, batches.status());
       });
-  if (!slice->ready) return ReadStatus::Pending(download);
+  if (!slice->ready) {
+    // Streams have no timeout, so their readers must learn why they wait.
+    const auto report = [this, from, download,
+                         owner = partition_->weak_from_this()] {
+      const auto alive = owner.lock();
+      if (alive == nullptr) return;
+      absl::ReleasableMutexLock late(&mutex_);
+      const auto running = downloads_.find(from);
+      if (running == downloads_.end() || running->second != download) return;
+      if (failures_.size() == kRememberedMax) failures_.clear();
+      failures_[from] = {WithRetryAfter(Downloading(), 100),
+                         absl::InfiniteDuration()};
+      late.Release();
+      partition_->readers()->Release(from);
+      download->WakeAll();
+    };
+    partition_->loop()->PostAlways([loop = partition_->loop(), report] {
+      loop->After(kSlowDownload, report);
+    });
+    return ReadStatus::Pending(download);
+  }
   RETURN_IF_ERROR(slice->batches.status());
   return slice;
 }
@@ -151,6 +173,7 @@ void RemoteTier::OnDownloaded(Offset from, const absl::Status& result) {
   absl::ReleasableMutexLock lock(&mutex_);
   const auto ended = downloads_.extract(from);
   CHECK(!ended.empty()) << "each read of the store has one result";
+  failures_.erase(from);
   if (!result.ok()) {
     if (failures_.size() == kRememberedMax) failures_.clear();
     failures_[from] = {result, Now() + kErrorLife};

@@ -342,7 +342,11 @@ void AssignedConsumer::TakeEvent(FetchEvent event) {
     place.last_epoch = event.last_epoch;
     place.epochs.Add(*place.position - 1, *place.position, place.last_epoch);
   }
-  if (event.started_at.has_value()) delays_.erase(event.partition);
+  // A new session does not show that the object store has returned.
+  if (const auto delay = delays_.find(event.partition);
+      event.started_at.has_value() && delay != delays_.end() &&
+      CodeOf(delay->second.status) != ErrorCode::kRemoteUnavailable)
+    delays_.erase(delay);
   if (!event.delay.ok()) {
     delays_[event.partition] = {event.partition, event.delay,
                                 event.delayed_for};

@@ -155,6 +155,9 @@ class FaultsTest(SharedCluster):
             self.assertEqual(numbers(1001, 1100),
                              nodes.cli('consume outage -o 1000 -e').split())
             nodes.wait_for('a message', lambda: 'outage' in readers[0].log())
+            self.assertRegex(nodes.cli(
+                "sql 'SELECT sum(_offset) FROM outage' --timeout 6s 2>&1",
+                check=False), '(?s)still waiting.*REMOTE_UNAVAILABLE')
             self.assertEqual([[], []], [each.events() for each in readers])
         finally:
             self.store.restart()
@@ -221,6 +224,8 @@ class FaultsTest(SharedCluster):
                 """[{"begin": {"start": true}}]}' 2>&1""")
         with self.store.hanging(names):
             self.assertIn('being downloaded', self.nodes.cli(poll, check=False))
+            self.assertIn('being downloaded', self.nodes.cli(
+                'consume hanging -o start --timeout 1s 2>&1', check=False))
         self.nodes.wait_for('records', lambda: '"records"' in self.nodes.cli(
             poll, check=False))
 

@@ -198,6 +198,12 @@ absl::StatusOr<RangeReader::Polled> RangeReader::Poll(absl::Duration timeout) {
   for (const client::PartitionDelay& delay : outcome.delays) {
     if (delay.lasted >= options_.client.request_timeout)
       outcome.troubles.push_back({delay.partition, delay.status});
+    if (delay.lasted < absl::Seconds(5) || options_.on_delay == nullptr ||
+        std::exchange(has_reported_delay_, true))
+      continue;
+    options_.on_delay(absl::StrCat(
+        PartitionLabel(delay.partition), ": ", delay.status.message(),
+        "; still waiting, --timeout limits the time"));
   }
   for (const client::PartitionTrouble& trouble : outcome.troubles) {
     if (!active_.contains(trouble.partition)) continue;

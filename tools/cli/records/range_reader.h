@@ -86,6 +86,8 @@ class RangeReader {
     // If set, it gets a message about records that retention has deleted, and
     // reading continues. Otherwise their partition fails.
     std::function<void(const std::string&)> on_deleted = nullptr;
+    // If set, it gets the cause of the first wait that lasts five seconds.
+    std::function<void(const std::string&)> on_delay = nullptr;
   };
 
   struct Polled {
@@ -119,6 +121,7 @@ class RangeReader {
   std::unique_ptr<client::Consumer> consumer_;
   ReadRanges unread_;
   std::set<client::ConsumerPartition> active_;
+  bool has_reported_delay_ = false;
 };
 
 }  // namespace barnabas::cli

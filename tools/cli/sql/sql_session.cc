@@ -43,6 +43,7 @@ absl::StatusOr<SqlAccess> SqlSession::Connect() {
     session_.world().err->Write("warning: " + Visible(message) + "\n");
     session_.world().err->Flush().IgnoreError();
   };
+  access.reading.on_delay = access.warn;
   access.on_read = [this](int64_t records) {
     if (session_.interrupt().Raised() || PromptWasInterrupted())
       return absl::CancelledError("interrupted");
