@@ -14,14 +14,60 @@ namespace {
 
 constexpr int kPiecesAhead = 8;
 constexpr size_t kManifestsAtOnce = 16;
+constexpr int64_t kCheckedRangeBytes = 8 * kMiB;
 
-// As the size of an object, it matches no listing.
-constexpr int64_t kUnreadable = -1;
+absl::Status MarkIfDamaged(const absl::Status& status, NeededObject* list) {
+  list->unreadable = CodeOf(status) == ErrorCode::kCorruptRecord;
+  return list->unreadable ? absl::OkStatus() : status;
+}
 
-absl::Status MarkIfDamaged(const absl::Status& status, int64_t* size) {
-  if (CodeOf(status) != ErrorCode::kCorruptRecord) return status;
-  *size = kUnreadable;
-  return absl::OkStatus();
+remote::BlockCache::Piece IndexOf(const TopicPartition& key,
+                                  const remote::ObjectRef& ref) {
+  return {ref.NameIn(key), ref.IndexRange(),
+          [ref](std::string_view bytes) { return ref.HasIndex(bytes); }};
+}
+
+// Joins consecutive blocks, so that a chunk needs few requests.
+std::vector<remote::BlockCache::Piece> RangesOf(
+    const std::string& chunk, const std::vector<remote::BlockEntry>& blocks) {
+  std::vector<remote::BlockCache::Piece> ranges;
+  for (auto next = blocks.begin(); next != blocks.end();) {
+    const auto first = next;
+    object::ByteRange range{first->range.position, 0};
+    while (next != blocks.end() && range.size < kCheckedRangeBytes)
+      range.size += (next++)->range.size;
+    const auto is_intact =
+        [range, run = std::vector(first, next)](std::string_view bytes) {
+          return std::ssize(bytes) == range.size &&
+                 std::all_of(run.begin(), run.end(), [&](const auto& each) {
+                   return each.crc == record::Crc32c(bytes.substr(
+                                          each.range.position - range.position,
+                                          each.range.size));
+                 });
+        };
+    ranges.push_back({chunk, range, is_intact});
+  }
+  return ranges;
+}
+
+remote::BlockCache::Piece WholePoint(const PointName& name) {
+  return {name.ToString(),
+          {0, name.size},
+          [hash = name.hash](std::string_view bytes) {
+            return HashOf(bytes) == hash;
+          }};
+}
+
+Result<std::string> ParsingPoint(
+    const std::string& name, const Result<std::shared_ptr<const Point>>& done) {
+  return [=](const absl::StatusOr<std::string>& bytes) {
+    if (!bytes.ok()) return done(bytes.status());
+    const auto point = std::make_shared<Point>();
+    if (point->ParseFromString(*bytes) && IsValid(*point)) return done(point);
+    done(MakeError(ErrorCode::kUnsupportedFormat,
+                   name + " has an unknown format",
+                   "use the version that wrote it, or a newer one"));
+  };
 }
 
 remote::BlockCache::Piece PieceOf(const Point& point,
@@ -90,7 +136,8 @@ void Archive::ListFrom(const std::string& folder, const std::string& token,
 }
 
 void Archive::ReadCatalog(bool whole, const Result<Catalog>& done) {
-  static constexpr const char* kFolders[] = {"claims", "floors", "points"};
+  static constexpr const char* kFolders[] = {object::kClaimsFolder, "floors",
+                                             "points"};
   const auto catalog = std::make_shared<Catalog>();
   env::RunSteps(
       whole ? std::size(kFolders) : 1, 1,
@@ -107,24 +154,10 @@ void Archive::ReadCatalog(bool whole, const Result<Catalog>& done) {
 
 void Archive::LoadPoint(const std::string& name,
                         const Result<std::shared_ptr<const Point>>& done) {
-  const Result<std::string> parse =
-      env::On(loop_, [=](const absl::StatusOr<std::string>& bytes) {
-        if (!bytes.ok()) return done(bytes.status());
-        const auto point = std::make_shared<Point>();
-        if (point->ParseFromString(*bytes) && IsValid(*point))
-          return done(point);
-        done(MakeError(ErrorCode::kUnsupportedFormat,
-                       name + " has an unknown format",
-                       "use the version that wrote it, or a newer one"));
-      });
+  const Result<std::string> parse = env::On(loop_, ParsingPoint(name, done));
   const std::optional<PointName> parsed = PointName::Parse(name);
-  if (!parsed.has_value()) return parse(std::string());
-  cache_.Get({name,
-              {0, parsed->size},
-              [hash = parsed->hash](std::string_view bytes) {
-                return HashOf(bytes) == hash;
-              }},
-             Copying(parse));
+  parsed.has_value() ? cache_.Get(WholePoint(*parsed), Copying(parse))
+                     : parse(std::string());
 }
 
 void Archive::LoadPiece(const Point& point, const Cut& cut, int index,
@@ -136,91 +169,137 @@ void Archive::LoadPiece(const Point& point, const Cut& cut, int index,
     cache_.TryGetAhead(PieceOf(point, cut.pieces(i)), nullptr);
 }
 
+void Archive::Download(const remote::BlockCache::Piece& piece,
+                       const Result<std::string>& done, int attempt) {
+  store_->Get(piece.name, piece.range, [=, this](object::Download found) {
+    const Result<std::string> end = env::On(loop_, done);
+    if (!found.ok()) return end(found.status());
+    if (found->has_value() && piece.is_intact(**found))
+      return end(**std::move(found));
+    if (attempt < remote::BlockCache::kAttemptsMax)
+      return Download(piece, done, attempt + 1);
+    end(remote::WrongDownload(piece.name, found->has_value()));
+  });
+}
+
+void Archive::DownloadPoint(const std::string& name,
+                            const Result<std::shared_ptr<const Point>>& done) {
+  const std::optional<PointName> parsed = PointName::Parse(name);
+  parsed.has_value() ? Download(WholePoint(*parsed), ParsingPoint(name, done))
+                     : LoadPoint(name, done);
+}
+
+void Archive::DownloadPage(const TopicPartition& key,
+                           const remote::ObjectRef& ref,
+                           const Result<remote::ManifestEntries>& done) {
+  Download(IndexOf(key, ref), [done](const absl::StatusOr<std::string>& bytes) {
+    done(bytes.ok() ? remote::DecodePage(*bytes) : bytes.status());
+  });
+}
+
+void Archive::CheckObject(const TopicPartition& key,
+                          const remote::ObjectRef& ref, const Done& done) {
+  Download(IndexOf(key, ref), [=, this](const auto& index) {
+    if (!index.ok() || ref.index_size == ref.size) return done(index.status());
+    const auto blocks = remote::DecodeChunkIndex(*index);
+    if (!blocks.ok()) return done(blocks.status());
+    const auto ranges = RangesOf(ref.NameIn(key), *blocks);
+    const auto read = [ranges, this](size_t i, const Done& end) {
+      Download(ranges[i], [end](const auto& bytes) { end(bytes.status()); });
+    };
+    env::RunSteps(ranges.size(), 1, read, done);
+  });
+}
+
+void Archive::CheckChunkAt(const remote::Manifest& manifest, Offset offset,
+                           const Result<Offset>& done) {
+  const TopicPartition key = manifest.key;
+  const auto fail = [=, this](const remote::ObjectRef& ref,
+                              const absl::Status& error) {
+    if (CodeOf(error) == ErrorCode::kCorruptRecord) on_damage_(ref.NameIn(key));
+    done(error);
+  };
+  const auto has_offset = [offset](const remote::ManifestEntry& each) {
+    return each.end > offset;
+  };
+  const auto check = [=, this](const remote::ManifestEntries& chunks) {
+    const auto found = std::find_if(chunks.begin(), chunks.end(), has_offset);
+    if (found == chunks.end())
+      return env::On(loop_, done)(
+          remote::DamagedObject("a manifest lacks the chunk of an offset"));
+    CheckObject(key, found->object,
+                [=, chunk = *found](const absl::Status& status) {
+                  status.ok() ? done(chunk.end) : fail(chunk.object, status);
+                });
+  };
+  const auto page =
+      std::find_if(manifest.pages.begin(), manifest.pages.end(), has_offset);
+  if (page == manifest.pages.end()) return check(manifest.chunks);
+  DownloadPage(key, page->object,
+               [=, ref = page->object](
+                   const absl::StatusOr<remote::ManifestEntries>& chunks) {
+                 chunks.ok() ? check(*chunks) : fail(ref, chunks.status());
+               });
+}
+
 void Archive::CollectManifest(const remote::Manifest& manifest,
-                              const std::shared_ptr<Objects>& objects,
+                              const std::shared_ptr<Inventory>& objects,
                               const Done& done) {
   const auto add = [objects, key = manifest.key, start = manifest.start](
-                       const remote::ManifestEntries& entries) {
+                       NeededObject::Kind kind,
+                       const remote::ManifestEntries& entries, Offset begin) {
     for (const remote::ManifestEntry& each : entries) {
-      if (each.end > start)
-        (*objects)[each.object.NameIn(key)] = each.object.size;
+      if (each.end <= start) continue;
+      const OffsetRange offsets{std::exchange(begin, each.end), each.end};
+      (*objects)[each.object.NameIn(key)] = {kind, each.object.size, key,
+                                             offsets, each.object};
     }
   };
-  add(manifest.chunks);
-  add(manifest.pages);
+  add(NeededObject::Kind::kList, manifest.pages, manifest.start);
+  add(NeededObject::Kind::kChunk, manifest.chunks,
+      manifest.pages.empty() ? manifest.start : manifest.pages.back().end);
   const auto load = [this, add, objects, key = manifest.key,
                      pages = manifest.pages](size_t i, const Done& end) {
-    reader_.LoadPage(
-        key, pages[i].object,
-        env::On(loop_,
-                [=, name = pages[i].object.NameIn(key)](
-                    const absl::StatusOr<remote::ManifestEntries>& chunks) {
-                  if (chunks.ok()) add(*chunks);
-                  end(MarkIfDamaged(chunks.status(), &objects->at(name)));
-                }));
+    const auto page = objects->find(pages[i].object.NameIn(key));
+    if (page == objects->end()) return env::On(loop_, end)(absl::OkStatus());
+    DownloadPage(key, pages[i].object,
+                 [=](const absl::StatusOr<remote::ManifestEntries>& chunks) {
+                   if (chunks.ok())
+                     add(NeededObject::Kind::kChunk, *chunks,
+                         page->second.offsets.begin);
+                   end(MarkIfDamaged(chunks.status(), &page->second));
+                 });
   };
   env::RunSteps(manifest.pages.size(), 2, load, done);
 }
 
-void Archive::CollectReadable(const std::shared_ptr<const Point>& point,
-                              const Result<Objects>& done) {
-  const auto objects = std::make_shared<Objects>();
+void Archive::Collect(const std::shared_ptr<const Point>& point,
+                      const Result<Inventory>& done) {
+  const auto objects = std::make_shared<Inventory>();
   for (const internal::v1::Bundle& each : point->bundles())
-    (*objects)[each.name()] = each.size();
+    (*objects)[each.name()] = {NeededObject::Kind::kBundle, each.size()};
   const auto load = [=, this](size_t i, const Done& end) {
     const Cut& cut = point->partitions(static_cast<int>(i));
     const auto ref = remote::ObjectRef::Decode(cut.remote().manifest());
     if (!ref.has_value()) return env::On(loop_, end)(absl::OkStatus());
     const std::string name = ref->NameIn(KeyOf(cut));
-    (*objects)[name] = ref->size;
-    reader_.LoadManifest(
-        KeyOf(cut), *ref,
-        env::On(
-            loop_, [=, this](const absl::StatusOr<remote::Manifest>& manifest) {
-              manifest.ok()
-                  ? CollectManifest(*manifest, objects, end)
-                  : end(MarkIfDamaged(manifest.status(), &objects->at(name)));
-            }));
+    (*objects)[name] = {
+        NeededObject::Kind::kList,
+        ref->size,
+        KeyOf(cut),
+        {Offset(cut.remote().start()), Offset(cut.remote().end())},
+        *ref};
+    Download(IndexOf(KeyOf(cut), *ref), [=, this](const auto& bytes) {
+      const absl::StatusOr<remote::Manifest> manifest =
+          bytes.ok() ? remote::DecodeManifest(*bytes) : bytes.status();
+      manifest.ok() ? CollectManifest(*manifest, objects, end)
+                    : end(MarkIfDamaged(manifest.status(), &objects->at(name)));
+    });
   };
   env::RunSteps(point->partitions_size(), kManifestsAtOnce, load,
                 [=](const absl::Status& status) {
                   status.ok() ? done(std::move(*objects)) : done(status);
                 });
-}
-
-void Archive::Collect(const std::shared_ptr<const Point>& point,
-                      const Result<Objects>& done) {
-  CollectReadable(point, [done](absl::StatusOr<Objects> named) {
-    if (!named.ok()) return done(named.status());
-    for (const auto& [name, size] : *named) {
-      if (size == kUnreadable)
-        return done(remote::DamagedObject(name + " is missing or damaged"));
-    }
-    done(std::move(named));
-  });
-}
-
-void Archive::Verify(const std::string& point, const Result<Verified>& done) {
-  const auto compare = [=, this](absl::StatusOr<Objects> named) {
-    if (!named.ok()) return done(named.status());
-    named->emplace(point, PointName::Parse(point)->size);
-    const auto result = std::make_shared<Verified>(
-        Verified{std::ssize(*named), 0, *std::move(named)});
-    const auto visit = [result](const object::ListedObject& each) {
-      const auto found = result->missing.find(each.name);
-      if (found == result->missing.end() || found->second != each.size) return;
-      result->bytes += each.size;
-      result->missing.erase(found);
-    };
-    List("", visit, [=](const absl::Status& status) {
-      status.ok() ? done(std::move(*result)) : done(status);
-    });
-  };
-  LoadPoint(point, [=, this](const auto& loaded) {
-    if (CodeOf(loaded.status()) == ErrorCode::kCorruptRecord)
-      return done(Verified{1, 0, {{point, kUnreadable}}});
-    loaded.ok() ? CollectReadable(*loaded, compare) : done(loaded.status());
-  });
 }
 
 }  // namespace barnabas::archive

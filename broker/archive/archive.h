@@ -15,6 +15,7 @@
 
 #include "broker/archive/catalog.h"
 #include "broker/archive/cuts.h"
+#include "broker/archive/verification.h"
 #include "storage/env/callbacks.h"
 #include "storage/env/event_loop.h"
 #include "storage/object/object_store.h"
@@ -31,17 +32,21 @@ class Archive {
   // A page of S3 has up to 1,000 objects.
   static constexpr int kPagesMax = 1'000'000;
 
-  struct Verified {
-    int64_t objects = 0;
-    int64_t bytes = 0;
-    // They are absent, have another size, or are damaged lists of others.
-    Objects missing;
-  };
   using Visit = std::function<void(const object::ListedObject&)>;
 
-  Archive(object::ObjectStore* store, std::shared_ptr<env::EventLoop> loop)
-      : store_(store), loop_(std::move(loop)), cache_({.store = store}) {}
+  using OnDamage = std::function<void(const std::string&)>;
 
+  // `on_damage` runs on any thread. It gets the name of each object that the
+  // cache or CheckChunkAt finds missing or damaged.
+  Archive(
+      object::ObjectStore* store, std::shared_ptr<env::EventLoop> loop,
+      const OnDamage& on_damage = [](const std::string&) {})
+      : store_(store),
+        loop_(std::move(loop)),
+        on_damage_(on_damage),
+        cache_({.store = store, .on_damage = on_damage}) {}
+
+  const std::shared_ptr<env::EventLoop>& loop() const { return loop_; }
   remote::BlockCache& cache() { return cache_; }
   remote::RemoteReader& reader() { return reader_; }
 
@@ -61,11 +66,26 @@ class Archive {
   // Also begins to download the next pieces.
   void LoadPiece(const Point& point, const Cut& cut, int index,
                  const Result<std::string>& done);
+
+  // The methods below bypass the cache. Their error is CORRUPT_RECORD if three
+  // downloads in a row were wrong or found no object.
+
+  // `is_intact` also gets a result that is shorter than the range.
+  void Download(const remote::BlockCache::Piece& piece,
+                const Result<std::string>& done, int attempt = 1);
+  void DownloadPoint(const std::string& name,
+                     const Result<std::shared_ptr<const Point>>& done);
+  // Compares all bytes of a chunk, page or manifest with their checksums.
+  void CheckObject(const TopicPartition& key, const remote::ObjectRef& ref,
+                   const Done& done);
+  // Checks the chunk that has `offset`, and returns its end.
+  void CheckChunkAt(const remote::Manifest& manifest, Offset offset,
+                    const Result<Offset>& done);
   // Finds the bundles, manifests, pages and chunks of a point.
   void Collect(const std::shared_ptr<const Point>& point,
-               const Result<Objects>& done);
-  // Compares them, and the point itself, with a listing of the store.
-  void Verify(const std::string& point, const Result<Verified>& done);
+               const Result<Inventory>& done);
+  // It is defined in verification.cc.
+  void Verify(const VerifyScope& scope, const Result<Verified>& done);
 
  private:
   // A lookup by time then ends at once if its block is cached.
@@ -78,15 +98,15 @@ class Archive {
 
   void ListFrom(const std::string& folder, const std::string& token,
                 int pages_left, const Visit& visit, const Done& done);
-  // Like Collect, but it only marks a manifest or page that it cannot read.
-  void CollectReadable(const std::shared_ptr<const Point>& point,
-                       const Result<Objects>& done);
+  void DownloadPage(const TopicPartition& key, const remote::ObjectRef& ref,
+                    const Result<remote::ManifestEntries>& done);
   void CollectManifest(const remote::Manifest& manifest,
-                       const std::shared_ptr<Objects>& objects,
+                       const std::shared_ptr<Inventory>& objects,
                        const Done& done);
 
   object::ObjectStore* const store_;
   const std::shared_ptr<env::EventLoop> loop_;
+  const OnDamage on_damage_;
 
   remote::BlockCache cache_;
   CallingThread decoder_;

@@ -16,6 +16,14 @@ TopicPartition KeyOf(const Cut& cut) {
           PartitionIndex(cut.partition())};
 }
 
+std::optional<TopicPartition> PartitionOfObject(const std::string& name) {
+  std::string folder = name.substr(0, name.rfind('/'));
+  if (!IsUploadName(name) || std::count(folder.begin(), folder.end(), '/') != 1)
+    return std::nullopt;
+  folder[folder.find('/')] = '-';
+  return TopicPartition::Parse(folder);
+}
+
 std::map<TopicPartition, const Cut*> CutsOf(const Point& point) {
   std::map<TopicPartition, const Cut*> cuts;
   for (const Cut& cut : point.partitions()) cuts[KeyOf(cut)] = &cut;
@@ -49,6 +57,29 @@ bool IsValid(const Point& point) {
     }
   }
   return point.format() == 1;
+}
+
+bool IsCovered(const Point& point) {
+  const auto is_covered = [](const Cut& cut) {
+    const internal::v1::RemotePartitionRecord& remote = cut.remote();
+    if (remote.end() > cut.start() &&
+        (remote.manifest().empty() || remote.start() > cut.start()))
+      return false;
+    for (int i = 1; i < cut.pieces_size(); ++i) {
+      if (cut.pieces(i).end() <= cut.pieces(i - 1).end()) return false;
+    }
+    return cut.coverage() != Cut::COVERAGE_COMPLETE ||
+           (cut.chain().pieces() == cut.pieces_size() &&
+            std::max({cut.start(), remote.end(), cut.chain().end()}) >=
+                cut.end());
+  };
+  return std::all_of(point.partitions().begin(), point.partitions().end(),
+                     is_covered);
+}
+
+int64_t BeginOfPiece(const Cut& cut, int index) {
+  return std::max({cut.start(), cut.remote().end(),
+                   index == 0 ? 0 : cut.pieces(index - 1).end()});
 }
 
 void CarryPieces(const Cut& previous, Cut* cut) {
@@ -113,15 +144,13 @@ GarbageRule::GarbageRule(int64_t version, const Point& root, Objects named)
 bool GarbageRule::IsGarbage(const std::string& name) const {
   const std::optional<int64_t> stamp = StampOf(name);
   if (!stamp.has_value() || named_.contains(name)) return false;
-  std::string folder = name.substr(0, name.rfind('/'));
+  const bool revoked = *stamp >= revoked_from_;
   if (IsBundleName(name) || name == FloorName(*stamp) ||
-      (folder == "points" && PointName::Parse(name).has_value()))
-    return *stamp < version_;
-  if (!IsUploadName(name) || std::count(folder.begin(), folder.end(), '/') != 1)
-    return false;
-  folder[folder.find('/')] = '-';
-  const std::optional<TopicPartition> key = TopicPartition::Parse(folder);
+      PointName::Parse(name).has_value())
+    return *stamp < version_ || revoked;
+  const std::optional<TopicPartition> key = PartitionOfObject(name);
   if (!key.has_value()) return false;
+  if (revoked) return true;
   if (!topics_.contains(key->topic)) return *stamp < base_version_;
   return committed_.contains(*key) && *stamp < committed_.at(*key);
 }

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -19,6 +20,9 @@ using Cut = internal::v1::PartitionCut;
 using Objects = std::map<std::string, int64_t>;
 
 TopicPartition KeyOf(const Cut& cut);
+// Returns the partition of a chunk, page or manifest, and nullopt for all other
+// names.
+std::optional<TopicPartition> PartitionOfObject(const std::string& name);
 // Whether the partition is backed up, or keeps an earlier backup.
 bool HasRecords(const Cut& cut);
 // The result begins at the remote end, and has no manifest.
@@ -27,6 +31,10 @@ Cut WithoutChunks(Cut cut);
 std::map<TopicPartition, const Cut*> CutsOf(const Point& point);
 // Whether it has a known format, and all its pieces lie in its bundles.
 bool IsValid(const Point& point);
+// Returns true if chunks and pieces reach the end of each complete partition.
+bool IsCovered(const Point& point);
+// Returns the first offset that the piece with this index adds.
+int64_t BeginOfPiece(const Cut& cut, int index);
 
 // Gives `cut` the pieces of `previous` that it still needs.
 void CarryPieces(const Cut& previous, Cut* cut);
@@ -44,6 +52,12 @@ class GarbageRule {
  public:
   GarbageRule(int64_t version, const Point& root, Objects named);
 
+  // Keeps all objects of this partition.
+  void Spare(const TopicPartition& key) { committed_.erase(key); }
+  // Also gives up the objects from this version on; see Catalog::RevokedFrom.
+  void DropFrom(int64_t version) { revoked_from_ = version; }
+  int64_t revoked_from() const { return revoked_from_; }
+
   bool IsGarbage(const std::string& name) const;
 
  private:
@@ -53,6 +67,7 @@ class GarbageRule {
   // The version of each partition's manifest.
   std::map<TopicPartition, int64_t> committed_;
   std::set<TopicId> topics_;
+  int64_t revoked_from_ = INT64_MAX;
 };
 
 }  // namespace barnabas::archive

@@ -12,24 +12,6 @@
 namespace barnabas::archive {
 namespace {
 
-std::vector<LiveBundle> LiveBundlesOf(const Point& point) {
-  std::vector<LiveBundle> bundles(point.bundles_size());
-  for (int cut = 0; cut < point.partitions_size(); ++cut) {
-    for (int i = 0; i < point.partitions(cut).pieces_size(); ++i) {
-      const internal::v1::Piece& piece = point.partitions(cut).pieces(i);
-      LiveBundle& live = bundles.at(piece.bundle());
-      live.index = piece.bundle();
-      live.pieces.push_back({cut, i});
-      live.bytes += piece.size();
-      live.begin = std::min(live.begin, piece.position());
-      live.end = std::max(live.end, piece.position() + piece.size());
-    }
-  }
-  std::erase_if(bundles,
-                [](const LiveBundle& each) { return each.pieces.empty(); });
-  return bundles;
-}
-
 // Only bundles of one class are joined. Otherwise the short-lived pieces of a
 // small bundle would have a large one copied again and again.
 uint64_t SizeClassOf(const LiveBundle& bundle) {
@@ -66,6 +48,24 @@ std::vector<LiveBundle> DueBundlesOf(const Point& point,
 }
 
 }  // namespace
+
+std::vector<LiveBundle> LiveBundlesOf(const Point& point) {
+  std::vector<LiveBundle> bundles(point.bundles_size());
+  for (int cut = 0; cut < point.partitions_size(); ++cut) {
+    for (int i = 0; i < point.partitions(cut).pieces_size(); ++i) {
+      const internal::v1::Piece& piece = point.partitions(cut).pieces(i);
+      LiveBundle& live = bundles.at(piece.bundle());
+      live.index = piece.bundle();
+      live.pieces.push_back({cut, i});
+      live.bytes += piece.size();
+      live.begin = std::min(live.begin, piece.position());
+      live.end = std::max(live.end, piece.position() + piece.size());
+    }
+  }
+  std::erase_if(bundles,
+                [](const LiveBundle& each) { return each.pieces.empty(); });
+  return bundles;
+}
 
 std::vector<RepackGroup> PlanRepack(const Point& point,
                                     const RepackLimits& limits) {

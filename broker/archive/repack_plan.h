@@ -47,6 +47,8 @@ struct RepackLimits {
   int64_t bundle_bytes;
 };
 
+// Leaves out the bundles without pieces. Pieces are in the order of the point.
+std::vector<LiveBundle> LiveBundlesOf(const Point& point);
 // The oldest bundles come first.
 std::vector<RepackGroup> PlanRepack(const Point& point,
                                     const RepackLimits& limits);

@@ -84,8 +84,9 @@ void StopCopy(int64_t version, image::TopicState& topic) {
 }  // namespace
 
 int64_t NextClaim(const Catalog& catalog) {
-  const int64_t newest =
-      catalog.points.empty() ? 0 : catalog.points.back().version;
+  int64_t newest = catalog.points.empty() ? 0 : catalog.points.back().version;
+  for (const Revocation& each : catalog.revocations)
+    newest = std::max(newest, each.last);
   // The image of a point is later than its version, and gets a margin itself.
   return std::max(newest, StampOf(catalog.claim).value_or(0)) +
          2 * image::kRecoveryOffsetMargin;
@@ -120,7 +121,8 @@ absl::StatusOr<image::ClusterImage> PlanRestoredImage(
     const bool lost = manifest.has_value() &&
                       inputs.missing.contains(manifest->NameIn(KeyOf(cut)));
     RestoreCut(lost ? WithoutChunks(cut) : cut, inputs.version, state);
-    if (LacksObjects(inputs.missing, cut) || LacksLastRecords(cut))
+    if (LacksObjects(inputs.missing, cut) || LacksLastRecords(cut) ||
+        inputs.damaged_topics.contains(cut.topic_id()))
       StopCopy(inputs.version, state.ChangeTopic(KeyOf(cut).topic));
   }
   const auto store = std::make_shared<image::RemoteStore>();

@@ -7,6 +7,7 @@
 #define BARNABAS_BROKER_ARCHIVE_RESTORE_PLAN_H_
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,8 @@ struct RestoreInputs {
   // The versions of the earlier claims. Each restore after the point has used
   // epochs and ids that this one must not use again.
   std::vector<int64_t> claims = {};
+  // The ids of the topics whose records depend on `missing`.
+  std::set<std::string> damaged_topics = {};
 };
 
 // A version above all that the former owners of the store can have used.

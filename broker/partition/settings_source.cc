@@ -98,8 +98,10 @@ PartitionSettings SettingsOf(const image::ClusterImage& image,
                                         : of_broker.producer_state_max_bytes();
   settings.min_insync_replicas = of_topic.min_insync_replicas;
   settings.mirror = topic.mirror;
-  // The log start of a copy follows its source.
-  if (of_topic.cleanup.deletes && !topic.IsReadOnly()) {
+  // The log start of a copy follows its source. A read-only cluster exists to
+  // serve the records of an old restore point.
+  if (of_topic.cleanup.deletes && !topic.IsReadOnly() &&
+      !image.remote_store().read_only()) {
     settings.retention_ms = of_topic.retention_ms;
     settings.retention_bytes = of_topic.retention_bytes;
     if (of_topic.retention_ms >= 0) {

@@ -51,15 +51,24 @@ absl::Status PrepareEviction(Partition& partition, const Eviction& eviction,
     // A worker syncs the rest soon.
     if (!eviction.disk_full)
       high_watermark = std::min(high_watermark, facts.synced_end);
-    const Offset limit = std::min({eviction.limit, remote.end, high_watermark});
+    Offset limit = std::min({eviction.limit, remote.end, high_watermark});
     CHECK(limit <= remote.end) << "O1: only uploaded records are evicted";
     log::KeptRange nothing;
     nothing.bytes_max = 0;
+    const log::KeptRange kept = KeptBy(settings, eviction.now_ms);
+    if (eviction.checked_end < limit) {
+      const Offset closed = log->cleaning().PlanStart(nothing);
+      const Offset due =
+          std::min(limit, eviction.early_bytes.has_value()
+                              ? closed
+                              : std::max(std::min(closed, eviction.aged_end),
+                                         log->cleaning().PlanStart(kept)));
+      if (due > eviction.checked_end) eviction.on_unchecked(due);
+      limit = eviction.checked_end;
+    }
     *write = log->cleaning().PrepareStart(nothing,
                                           std::min(limit, eviction.aged_end));
-    if (*write == nullptr)
-      *write = log->cleaning().PrepareStart(KeptBy(settings, eviction.now_ms),
-                                            limit);
+    if (*write == nullptr) *write = log->cleaning().PrepareStart(kept, limit);
     // The oldest segment may be more than half of the log.
     if (*write == nullptr && eviction.early_bytes.has_value())
       *write = log->cleaning().PrepareStart(nothing, limit);

@@ -6,6 +6,7 @@
 #define BARNABAS_BROKER_REMOTE_EVICTION_H_
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 
 #include "broker/partition/partition.h"
@@ -29,6 +30,10 @@ struct Eviction {
   // Only on a full disk does the loop sync records in order to evict them,
   // because all of its partitions wait meanwhile.
   bool disk_full = false;
+  // The records from this offset on stay. If the retention would remove some of
+  // them, `on_unchecked` gets their end.
+  Offset checked_end{INT64_MAX};
+  std::function<void(Offset)> on_unchecked = nullptr;
 };
 
 // `workers` sync and remove the files. `done` runs on the same loop.

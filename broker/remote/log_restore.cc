@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "broker/partition/loss_reports.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/replacement_batches.h"
@@ -107,7 +108,13 @@ void LogRestore::Continue(const std::shared_ptr<Partition>& partition) {
                                      "give the broker more space"));
   context_->archive().LoadPiece(
       *source_, *cut, static_cast<int>(next - pieces.begin()),
-      [=, this](absl::StatusOr<std::string> piece) {
+      [=, this, bundle = next->bundle()](absl::StatusOr<std::string> piece) {
+        // A store without the claim may be another one.
+        if (CodeOf(piece.status()) == ErrorCode::kCorruptRecord &&
+            context_->access().ok())
+          return OnDamagedPiece(partition, cut, end, bundle, piece.status());
+        failed_reads_.erase(partition->key());
+        failing_since_.erase(bundle);
         if (!piece.ok()) return End(*partition, piece.status());
         Run(partition, [cut, end,
                         bytes = *std::move(piece)](log::PartitionLog* own) {
@@ -115,6 +122,43 @@ void LogRestore::Continue(const std::shared_ptr<Partition>& partition) {
           return own->facts().log_end == end ? AppendRestored(*cut, bytes, own)
                                              : absl::OkStatus();
         });
+      });
+}
+
+void LogRestore::OnDamagedPiece(const std::shared_ptr<Partition>& partition,
+                                const std::shared_ptr<const archive::Cut>& cut,
+                                Offset end, int32_t bundle,
+                                const absl::Status& damage) {
+  const absl::Duration since =
+      failing_since_.try_emplace(bundle, context_->Now()).first->second;
+  if (++failed_reads_[partition->key()] < kFailedReadsMin)
+    return Continue(partition);
+  if (context_->Now() - since < kDamagePatience) return End(*partition, damage);
+  failed_reads_.erase(partition->key());
+  GiveUpPieces(partition, cut, end, damage);
+}
+
+// The lost piece may have tombstones or markers, so later ones are not used.
+void LogRestore::GiveUpPieces(const std::shared_ptr<Partition>& partition,
+                              const std::shared_ptr<const archive::Cut>& cut,
+                              Offset end, const absl::Status& damage) {
+  const LossReports::Loss loss{
+      "topic " + partition->topic(),
+      absl::StrCat("partition ", cut->partition(),
+                   " was restored without the offsets ",
+                   std::max(end.value(), cut->start()), " to ", cut->end() - 1,
+                   ", because ", damage.message()),
+      "an earlier restore point may have these records"};
+  Run(partition,
+      [cut, end, loss, losses = &context_->table->losses(),
+       now_ms = context_->WallMs()](log::PartitionLog* own) -> absl::Status {
+        if (own->facts().log_end != end) return absl::OkStatus();
+        losses->Add(loss);
+        for (Offset before(-1); before != own->facts().log_end;) {
+          before = own->facts().log_end;
+          RETURN_IF_ERROR(FillToEnd(*cut, now_ms, own));
+        }
+        return absl::OkStatus();
       });
 }
 

@@ -6,6 +6,7 @@
 #include <deque>
 #include <functional>
 
+#include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
@@ -17,8 +18,11 @@ constexpr int kRepairAttempts = 3;
 class ObjectRepair : public std::enable_shared_from_this<ObjectRepair> {
  public:
   ObjectRepair(RemoteContext* context, remote::ReplicaView view,
-               archive::Done done)
-      : context_(context), view_(std::move(view)), done_(std::move(done)) {}
+               std::set<std::string> damaged, archive::Done done)
+      : context_(context),
+        view_(std::move(view)),
+        damaged_(std::move(damaged)),
+        done_(std::move(done)) {}
 
   void Begin() {
     if (!view_.manifest_ref.has_value()) return done_(absl::OkStatus());
@@ -39,11 +43,15 @@ class ObjectRepair : public std::enable_shared_from_this<ObjectRepair> {
     remote::ObjectRef ref;
     OffsetRange offsets = {};
     int attempts = 0;
+    bool confirmed = false;
   };
 
-  bool IsLost(const remote::ObjectRef& ref) const {
+  bool IsListed(const remote::ObjectRef& ref) const {
     const auto found = present_.find(ref.NameIn(manifest_.key));
-    return found == present_.end() || found->second != ref.size;
+    return found != present_.end() && found->second == ref.size;
+  }
+  bool IsLost(const remote::ObjectRef& ref) const {
+    return !IsListed(ref) || damaged_.contains(ref.NameIn(manifest_.key));
   }
 
   void NoteLost(const remote::ManifestEntries& chunks, Offset begin) {
@@ -76,6 +84,15 @@ class ObjectRepair : public std::enable_shared_from_this<ObjectRepair> {
   void Continue() {
     const auto self = shared_from_this();
     if (lost_.empty() || !context_->MayWrite()) return done_(status_);
+    // Another replica may have repaired it.
+    if (const Lost& lost = lost_.front(); !lost.confirmed && IsListed(lost.ref))
+      return context_->archive().CheckObject(
+          manifest_.key, lost.ref, [self](const absl::Status& checked) {
+            if (CodeOf(checked) != ErrorCode::kCorruptRecord)
+              return self->Next(checked);
+            self->lost_.front().confirmed = true;
+            self->Continue();
+          });
     if (context_->PostponeUpload([self] { self->Continue(); })) return;
     context_->RunOnWorker([self, done = context_->On(std::bind_front(
                                      &ObjectRepair::Upload, self))] {
@@ -121,6 +138,7 @@ class ObjectRepair : public std::enable_shared_from_this<ObjectRepair> {
   RemoteContext* const context_;
   const remote::ReplicaView view_;
   const remote::Manifest& manifest_ = *view_.manifest;
+  const std::set<std::string> damaged_;
   const archive::Done done_;
   archive::Objects present_;
   std::deque<Lost> lost_;
@@ -130,8 +148,10 @@ class ObjectRepair : public std::enable_shared_from_this<ObjectRepair> {
 }  // namespace
 
 void RepairObjects(RemoteContext* context, const remote::ReplicaView& view,
-                   archive::Done done) {
-  std::make_shared<ObjectRepair>(context, view, std::move(done))->Begin();
+                   std::set<std::string> damaged, archive::Done done) {
+  std::make_shared<ObjectRepair>(context, view, std::move(damaged),
+                                 std::move(done))
+      ->Begin();
 }
 
 }  // namespace barnabas::broker

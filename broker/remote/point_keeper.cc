@@ -240,12 +240,9 @@ absl::Status PointKeeper::Plan(const image::ClusterImage& image) {
 void PointKeeper::PlanPieces(const image::PartitionState& state,
                              const Cut* previous, int64_t lag_max_ms,
                              Cut* cut) {
-  const auto is_missing = [this](const internal::v1::Piece& piece) {
-    return missing_.contains(previous_->bundles(piece.bundle()).name());
-  };
+  // Damaged pieces stay until they are replaced, because their bundle may
+  // return.
   if (previous != nullptr &&
-      std::none_of(previous->pieces().begin(), previous->pieces().end(),
-                   is_missing) &&
       state.loss.epoch.value() <= previous->chain().leader_epoch())
     archive::CarryPieces(*previous, cut);
   if (cut->coverage() != Cut::COVERAGE_COMPLETE) return;
@@ -261,7 +258,8 @@ void PointKeeper::PlanPieces(const image::PartitionState& state,
       (grown || chain.bytes() > log_bytes);
   const bool damaged = std::any_of(
       cut->pieces().begin(), cut->pieces().end(), [this](const auto& piece) {
-        return previous_->bundles(piece.bundle()).damaged();
+        const internal::v1::Bundle& bundle = previous_->bundles(piece.bundle());
+        return bundle.damaged() || missing_.contains(bundle.name());
       });
   const bool replaces =
       overdue || damaged || archive::IsWasteful(chain, log_bytes);
@@ -341,7 +339,8 @@ void PointKeeper::OnUploaded() {
   CHECK_EQ(attempt.cuts.size(), point.partitions_size())
       << "a point has one cut for each partition";
   point.set_format(1);
-  if (!archive::IsValid(point)) return End(MalformedPeerMessage());
+  if (!archive::IsValid(point) || !archive::IsCovered(point))
+    return End(MalformedPeerMessage());
   for (const Cut& cut : point.partitions()) {
     if (cut.coverage() == Cut::COVERAGE_PARTIAL && attempt.lack.ok())
       attempt.lack =

@@ -2,8 +2,12 @@
 
 #include <glog/logging.h>
 
+#include <type_traits>
+
 #include "absl/strings/str_cat.h"
 #include "broker/remote/remote_context.h"
+#include "broker/remote/store_reclaim.h"
+#include "broker/remote/topic_backups.h"
 #include "metadata/config/tiering.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -12,23 +16,66 @@
 namespace barnabas::broker {
 namespace {
 
-constexpr size_t kListedPointsMax = 100'000;
 constexpr int kMissingNamesMax = 100;
+// DescribeRemote waits no longer for the store.
+constexpr absl::Duration kPointsPatience = absl::Seconds(1);
 
-v1::RestorePoint ToMessage(const archive::PointName& name) {
-  v1::RestorePoint point;
-  point.set_version(name.version);
-  point.set_time_ms(name.time_ms);
-  point.set_complete(name.complete);
-  return point;
+v1::DescribeRemoteResponse DescribeStore(
+    RemoteContext& context, const image::ClusterImage& image,
+    const TopicBackups::PointsByTopic& points) {
+  v1::DescribeRemoteResponse response;
+  response.set_url(context.url);
+  response.set_read_only(image.remote_store().read_only());
+  response.set_topics_have_points(points != nullptr);
+  if (const auto point = NewestPointOf(image))
+    *response.mutable_point() = archive::ToMessage(*point);
+  const internal::v1::Verdict& verdict = context.damage().verdict();
+  if (verdict.verification().time_ms() > 0)
+    *response.mutable_verification() = verdict.verification();
+  std::set<std::string> damaged;
+  for (const v1::BackupDamage& each : verdict.damage())
+    damaged.insert(each.topic_id());
+  image.ForEachTopic([&](const image::TopicState& topic) {
+    if (topic.IsInternal()) return;
+    if (!config::IsTiered(image, topic))
+      return response.add_topics_without_backup(topic.name);
+    const config::Tiering tiering = config::TieringOf(image, topic);
+    v1::RemoteTopic& entry = *response.add_topics();
+    entry.set_name(topic.name);
+    entry.set_backed_up(tiering.IsBackedUp() && !response.read_only());
+    entry.set_evicts(
+        tiering.HasLocalRetention() &&
+        (context.durable || topic.partitions.front().ReplicationFactor() == 1));
+    for (int32_t i = 0; i < std::ssize(topic.partitions); ++i)
+      entry.set_size_bytes(
+          entry.size_bytes() +
+          image.RemoteOf({topic.id, PartitionIndex(i)}).size_bytes());
+    if (points != nullptr && points->contains(topic.id) &&
+        !damaged.contains(topic.id.ToString()))
+      *entry.mutable_point() = points->at(topic.id);
+  });
+  if (!response.topics().empty() && !context.access().ok())
+    *response.mutable_error() = ToProto(context.access());
+  return response;
 }
 
-// The point of a restore counts until the cluster has one of its own.
-std::optional<archive::PointName> NewestPointOf(
-    const image::ClusterImage& image) {
-  const image::RemoteStore& store = image.remote_store();
-  return archive::PointName::Parse(store.point().empty() ? store.source()
-                                                         : store.point());
+v1::VerifyRemoteResponse ResponseOf(const archive::PointName& name,
+                                    const archive::Verified& verified) {
+  v1::VerifyRemoteResponse response;
+  *response.mutable_point() = archive::ToMessage(name);
+  response.set_objects(verified.objects);
+  response.set_size_bytes(verified.bytes);
+  response.set_read_bytes(verified.read_bytes);
+  response.set_missing(std::ssize(verified.missing));
+  for (const auto& each : verified.missing) {
+    if (response.missing_names_size() < kMissingNamesMax)
+      response.add_missing_names(each.first);
+  }
+  for (const v1::BackupDamage& each : verified.damage) {
+    if (response.damage_size() < KnownDamage::kEntriesMax)
+      *response.add_damage() = each;
+  }
+  return response;
 }
 
 // Adds how many topics keep the cluster from taking an empty store.
@@ -75,16 +122,19 @@ void TryCalls(archive::Archive* store, const std::string& name,
 
 template <typename Response, typename Work>
 void RemoteAdmin::Admit(const Done<Response>& done, Work work) {
-  context_->loop->PostAlways([=, this] {
-    if (calls_ == kCallsMax)
-      return done(MakeError(
-          ErrorCode::kOverloaded,
-          absl::StrCat(kCallsMax, " calls already wait for the store"),
-          "try again later"));
-    ++calls_;
-    work(Done<Response>([=, this](absl::StatusOr<Response> response) {
-      CHECK_GT(calls_, 0) << "each call ends once";
-      --calls_;
+  constexpr bool kReads = std::is_same_v<Response, v1::ReadBackupResponse>;
+  constexpr int kLimit = kReads ? kReadsMax : kCallsMax;
+  int* const running = kReads ? &reads_ : &calls_;
+  context_->loop->PostAlways([=] {
+    if (*running == kLimit)
+      return done(
+          MakeError(ErrorCode::kOverloaded,
+                    absl::StrCat(kLimit, " calls already wait for the store"),
+                    "try again later"));
+    ++*running;
+    work(Done<Response>([=](absl::StatusOr<Response> response) {
+      CHECK_GT(*running, 0) << "each call ends once";
+      --*running;
       done(std::move(response));
     }));
   });
@@ -93,28 +143,20 @@ void RemoteAdmin::Admit(const Done<Response>& done, Work work) {
 void RemoteAdmin::Describe(const Done<v1::DescribeRemoteResponse>& done) {
   context_->loop->PostAlways([=, this] {
     const image::ClusterImage image = context_->image();
-    v1::DescribeRemoteResponse response;
-    response.set_url(context_->url);
-    response.set_read_only(image.remote_store().read_only());
-    if (const auto point = NewestPointOf(image))
-      *response.mutable_point() = ToMessage(*point);
-    image.ForEachTopic([&](const image::TopicState& topic) {
-      if (!config::IsTiered(image, topic)) return;
-      const config::Tiering tiering = config::TieringOf(image, topic);
-      v1::RemoteTopic& entry = *response.add_topics();
-      entry.set_name(topic.name);
-      entry.set_backed_up(tiering.IsBackedUp() && !response.read_only());
-      entry.set_evicts(tiering.HasLocalRetention() &&
-                       (context_->durable ||
-                        topic.partitions.front().ReplicationFactor() == 1));
-      for (int32_t i = 0; i < std::ssize(topic.partitions); ++i)
-        entry.set_size_bytes(
-            entry.size_bytes() +
-            image.RemoteOf({topic.id, PartitionIndex(i)}).size_bytes());
+    const auto waits = std::make_shared<bool>(true);
+    const auto answer = [=, this](const TopicBackups::PointsByTopic& points) {
+      if (std::exchange(*waits, false))
+        done(DescribeStore(*context_, image, points));
+    };
+    const auto newest = NewestPointOf(image);
+    if (!newest.has_value())
+      return answer(std::make_shared<std::map<TopicId, v1::RestorePoint>>());
+    if (!context_->access().ok()) return answer(nullptr);
+    context_->loop->After(kPointsPatience, [answer] { answer(nullptr); });
+    // Health and `remote verify` report why a point cannot be read.
+    backups_->FindWholeTopics(*newest, [answer](const auto& points) {
+      answer(points.value_or(nullptr));
     });
-    if (!response.topics().empty() && !context_->access().ok())
-      *response.mutable_error() = ToProto(context_->access());
-    done(response);
   });
 }
 
@@ -124,42 +166,77 @@ void RemoteAdmin::ListPoints(const Done<v1::ListPointsResponse>& done) {
       return end(v1::ListPointsResponse());
     context_->archive().ReadCatalog(
         /*whole=*/true, [=](const absl::StatusOr<archive::Catalog>& catalog) {
-          if (!catalog.ok()) return end(catalog.status());
-          v1::ListPointsResponse response;
-          size_t left = catalog->points.size();
-          for (const archive::PointName& each : catalog->points) {
-            if (left-- <= kListedPointsMax && each.version >= catalog->floor)
-              *response.add_points() = ToMessage(each);
-          }
-          end(response);
+          catalog.ok() ? end(archive::ListPointsOf(*catalog))
+                       : end(catalog.status());
         });
   });
 }
 
-void RemoteAdmin::Verify(const Done<v1::VerifyRemoteResponse>& done) {
-  Admit(done, [this](const auto& end) {
-    const auto name = NewestPointOf(context_->image());
+void RemoteAdmin::Verify(bool full, const IsCancelled& is_cancelled,
+                         const Done<v1::VerifyRemoteResponse>& done) {
+  Admit(done, [=, this](const auto& end) {
+    const image::ClusterImage image = context_->image();
+    const auto name = NewestPointOf(image);
     if (!name.has_value())
       return end(MakeError(ErrorCode::kInvalidRequest,
                            "the cluster has no restore point yet",
                            "barnabas remote status"));
-    const auto answer =
-        [=, this](const absl::StatusOr<archive::Archive::Verified>& verified) {
+    archive::VerifyScope scope{
+        .point = name->ToString(),
+        .read_bytes = full ? INT64_MAX : archive::kVerifiedBytes,
+        .seed = context_->Draw(),
+        .suspects = context_->damage().suspects(),
+        .marks = {object::kIdentityName},
+        .is_cancelled = is_cancelled};
+    for (const auto& each : context_->damage().verdict().damage())
+      scope.suspects.insert(each.object());
+    if (!image.remote_store().read_only())
+      scope.marks.push_back(archive::ClaimOf(image));
+    context_->archive().Verify(
+        scope, [=, this](const absl::StatusOr<archive::Verified>& verified) {
           context_->sweep_wanted = true;
           if (!verified.ok()) return end(verified.status());
-          v1::VerifyRemoteResponse response;
-          *response.mutable_point() = ToMessage(*name);
-          response.set_objects(verified->objects);
-          response.set_size_bytes(verified->bytes);
-          response.set_missing(std::ssize(verified->missing));
-          for (const auto& each : verified->missing) {
-            if (response.missing_names_size() < kMissingNamesMax)
-              response.add_missing_names(each.first);
-          }
-          end(response);
-        };
-    context_->archive().Verify(name->ToString(), answer);
+          const v1::VerifyRemoteResponse response =
+              ResponseOf(*name, *verified);
+          if (response.missing() == 0) return end(response);
+          for (const auto& each : verified->missing)
+            context_->Suspect(each.first);
+          context_->archive().ReadCatalog(
+              /*whole=*/true,
+              [=](const absl::StatusOr<archive::Catalog>& catalog) {
+                if (!catalog.ok()) return end(catalog.status());
+                if (catalog->floor <= name->version) return end(response);
+                end(MakeError(
+                    ErrorCode::kVersionMismatch,
+                    "the restore point has expired during its verification",
+                    "raise remote.restore.window.ms, and verify again"));
+              });
+        });
   });
+}
+
+void RemoteAdmin::Reclaim(bool validate_only,
+                          const Done<v1::ReclaimRemoteResponse>& done) {
+  Admit(done, [=, this](const auto& end) {
+    if (context_->image().remote_store().version() == 0)
+      return end(MakeError(ErrorCode::kInvalidRequest,
+                           "this cluster has never owned a store",
+                           "barnabas remote check"));
+    ReclaimStore(context_, validate_only, end);
+  });
+}
+
+void RemoteAdmin::DescribeBackup(const v1::DescribeBackupRequest& request,
+                                 const IsCancelled& is_cancelled,
+                                 const Done<v1::DescribeBackupResponse>& done) {
+  Admit(done, [=, this](const auto& end) {
+    backups_->Describe(request, is_cancelled, end);
+  });
+}
+
+void RemoteAdmin::ReadBackup(const v1::ReadBackupRequest& request,
+                             const Done<v1::ReadBackupResponse>& done) {
+  Admit(done, [=, this](const auto& end) { backups_->Read(request, end); });
 }
 
 void RemoteAdmin::Check(const Done<v1::CheckRemoteResponse>& done) {

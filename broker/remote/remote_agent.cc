@@ -23,10 +23,17 @@ RemoteAgent::RemoteAgent(RemoteDeps deps)
           "barnabas_remote_point_age_seconds",
           "Age of the newest state that can be restored. It is 0 except on the "
           "broker that takes the restore points.")),
-      missing_(
-          context_.registry->AddGauge("barnabas_remote_missing_objects",
-                                      "Objects of the newest restore point "
-                                      "that the last sweep did not find.")),
+      missing_(context_.registry->AddGauge(
+          "barnabas_remote_missing_objects",
+          "Objects of the newest restore point "
+          "that the last verification found missing or damaged.")),
+      verified_at_(context_.registry->AddGauge(
+          "barnabas_remote_verified_timestamp_seconds",
+          "Time since 1970 of the last automatic verification of the backup "
+          "that found no damage, or 0.")),
+      verified_share_(context_.registry->AddGauge(
+          "barnabas_remote_verified_ratio",
+          "Share of the backup's bytes that this verification has read.")),
       usable_(context_.registry->AddGauge(
           "barnabas_remote_usable",
           "0 if topics are tiered, and the object store is away or belongs to "
@@ -132,7 +139,14 @@ void RemoteAgent::Tick() {
   points_.Tick(keeps);
   sweep_.Tick(keeps);
   point_age_->Set(absl::ToDoubleSeconds(points_.Age()));
-  missing_->Set(static_cast<double>(sweep_.missing()));
+  backups_.Tick();
+  missing_->Set(static_cast<double>(proof_.missing()));
+  const v1::BackupVerification& verified =
+      context_.damage().verdict().verification();
+  verified_at_->Set(static_cast<double>(verified.time_ms()) / 1000);
+  verified_share_->Set(
+      static_cast<double>(verified.read_bytes()) /
+      static_cast<double>(std::max<int64_t>(verified.size_bytes(), 1)));
   usable_->Set(context_.access().ok() || !has_tiered_topics_ ? 1 : 0);
   cached_->Set(static_cast<double>(context_.archive().cache().bytes()));
   context_.loop->After(
@@ -262,6 +276,12 @@ void RemoteAgent::Serve(const std::string& body, const SubjectDone& done) {
 }
 
 void RemoteAgent::Answer(const RemoteCall& call, const RemoteReply& reply) {
+  if (call.wants_verdict() && users_.IsKeeper()) {
+    RemoteAnswer answer;
+    answer.set_lacks_store(context_.LacksStore());
+    proof_.Serve(call, &answer);
+    return reply(answer);
+  }
   if (call.has_cut()) return cuts_.Serve(call.cut(), reply);
   if (call.has_bundle()) return cuts_.Serve(call.bundle(), reply);
   if (call.has_sweep()) return sweep_.Serve(call.sweep(), reply);

@@ -17,10 +17,12 @@
 #include "broker/remote/cut_server.h"
 #include "broker/remote/log_restore.h"
 #include "broker/remote/point_keeper.h"
+#include "broker/remote/point_proof.h"
 #include "broker/remote/remote_admin.h"
 #include "broker/remote/store_users.h"
 #include "broker/remote/sweep.h"
 #include "broker/remote/tiered_replica.h"
+#include "broker/remote/topic_backups.h"
 #include "broker/remote/work_schedule.h"
 
 namespace barnabas::broker {
@@ -69,13 +71,17 @@ class RemoteAgent {
   CutServer cuts_{&context_};
   StoreUsers users_{&context_};
   PointKeeper points_{&context_, &users_};
-  Sweep sweep_{&context_, &users_,
-               [this](const auto& missing) { points_.OnMissing(missing); }};
-  RemoteAdmin admin_{&context_};
+  PointProof proof_{
+      &context_, [this](const auto& missing) { points_.OnMissing(missing); }};
+  Sweep sweep_{&context_, &users_, &proof_};
+  TopicBackups backups_{&context_};
+  RemoteAdmin admin_{&context_, &backups_};
 
   env::Gauge* const upload_lag_;
   env::Gauge* const point_age_;
   env::Gauge* const missing_;
+  env::Gauge* const verified_at_;
+  env::Gauge* const verified_share_;
   env::Gauge* const usable_;
   env::Gauge* const cached_;
 

@@ -39,6 +39,13 @@ bool HasObjects(const image::ClusterImage& image) {
   return found;
 }
 
+std::optional<archive::PointName> NewestPointOf(
+    const image::ClusterImage& image) {
+  const image::RemoteStore& store = image.remote_store();
+  return archive::PointName::Parse(store.point().empty() ? store.source()
+                                                         : store.point());
+}
+
 std::vector<BrokerId> UnfencedBrokers(const image::ClusterImage& image) {
   std::vector<BrokerId> brokers;
   image.ForEachBroker([&](const image::BrokerState& each) {
@@ -65,6 +72,11 @@ absl::Duration TransferTimeout(int64_t bytes) {
 void RemoteContext::RunOnWorker(env::Task work) const {
   env::RunOnWorker(loop.get(), workers, absl::Milliseconds(20),
                    std::move(work));
+}
+
+void RemoteContext::Suspect(const std::string& name) {
+  // A read-only cluster has no keeper, and another store proves nothing.
+  if (MayWrite()) damage_.Suspect(name);
 }
 
 void RemoteContext::set_access(const absl::Status& access) {

@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -20,6 +21,7 @@
 #include "broker/archive/archive.h"
 #include "broker/partition/partition_table.h"
 #include "broker/peer/peer_router.h"
+#include "broker/remote/known_damage.h"
 #include "proto/types/split_mix.h"
 #include "storage/env/callbacks.h"
 #include "storage/remote/uploads.h"
@@ -68,6 +70,9 @@ bool HasObjects(const image::ClusterImage& image);
 inline bool MayClaim(const image::ClusterImage& image) {
   return image.remote_store().complete_ms() == 0 && !HasObjects(image);
 }
+// The point of a restore counts until the cluster has one of its own.
+std::optional<archive::PointName> NewestPointOf(
+    const image::ClusterImage& image);
 // In the order of their ids.
 std::vector<BrokerId> UnfencedBrokers(const image::ClusterImage& image);
 // An error for a step that is repeated soon.
@@ -89,6 +94,9 @@ class RemoteContext : public RemoteDeps {
 
   archive::Archive& archive() { return archive_; }
   remote::Uploads& uploads() { return uploads_; }
+  KnownDamage& damage() { return damage_; }
+  // Call it for each object that a read has found missing or damaged.
+  void Suspect(const std::string& name);
   image::ClusterImage image() const { return table->image(); }
   absl::Duration Now() const { return loop->clock().Monotonic(); }
   int64_t WallMs() const { return loop->clock().WallMs(); }
@@ -159,7 +167,10 @@ class RemoteContext : public RemoteDeps {
     bool logged = false;
   };
 
-  archive::Archive archive_{store, loop};
+  KnownDamage damage_;
+  archive::Archive archive_{
+      store, loop,
+      env::On(loop, [this](const std::string& name) { Suspect(name); })};
   remote::Uploads uploads_{{store, chunk_workers, &loop->clock(), sizes}};
   absl::Status access_ = NotYet("the broker has not reached the store yet");
   absl::Duration failing_since_ = absl::InfiniteDuration();

@@ -35,7 +35,8 @@ void ReplicaContext::Note(const char* work, const absl::Status& status) {
 
 void ReplicaContext::Stop() {
   for (const char* work :
-       {"upload", "retention", "eviction", "end of tiering", "copy"})
+       {"upload", "retention", "eviction", "check before the eviction",
+        "end of tiering", "copy"})
     Note(work, absl::OkStatus());
   stopped_ = true;
 }

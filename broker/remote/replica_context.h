@@ -43,7 +43,7 @@ class ReplicaContext {
   ManifestCopy& copy() { return *copy_; }
 
   // Sets or, with OK, removes the problem of "upload", "retention", "eviction",
-  // "end of tiering" or "copy".
+  // "check before the eviction", "end of tiering" or "copy".
   void Note(const char* work, const absl::Status& status);
   // Removes the problems of the replica, and ignores later ones.
   void Stop();

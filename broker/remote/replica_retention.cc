@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "broker/remote/eviction.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/callbacks.h"
@@ -80,6 +79,7 @@ void ReplicaRetention::BeginEviction(const image::PartitionState& state,
       context_->save_with_spare_space();
     if (disk.full) permitted = CheckNoTransactionHolds(*partition_);
     if (eviction.early_bytes.has_value()) AskForUpload(state);
+    permitted.Update(ProtectLastCopy(&eviction));
   }
   const auto done = context_->On([this, self = shared_from_this(), permitted,
                                   early = eviction.early_bytes.has_value()](
@@ -93,6 +93,34 @@ void ReplicaRetention::BeginEviction(const image::PartitionState& state,
       [partition = partition_, eviction, workers = context_->workers, done] {
         Evict(partition, eviction, workers, done);
       });
+}
+
+absl::Status ReplicaRetention::ProtectLastCopy(Eviction* eviction) {
+  const auto log = partition_->Log();
+  if (!log.ok()) {
+    eviction->limit = Offset(0);
+    return absl::OkStatus();
+  }
+  const Offset start =
+      std::max((*log)->facts().log_start, partition_->remote().start);
+  // On a full disk, producers would wait for the download.
+  if (!eviction->disk_full) {
+    eviction->checked_end = check_->Limit(start);
+    eviction->on_unchecked = context_->On([check = check_, start](Offset end) {
+      check->Request({start, end});
+    });
+  }
+  const Offset endangered =
+      context_->damage().FirstEndangered(partition_->key(), start);
+  if (endangered >= eviction->limit) return absl::OkStatus();
+  eviction->limit = endangered;
+  return MakeError(
+      ErrorCode::kCorruptRecord,
+      absl::StrCat("the records from offset ", endangered.value(),
+                   " on stay on the disk, because an object of the partition "
+                   "is damaged"),
+      "if the brokers cannot repair it, put it back or trim the topic; "
+      "barnabas remote verify names the object and its offsets");
 }
 
 void ReplicaRetention::AskForUpload(const image::PartitionState& state) {

@@ -14,6 +14,8 @@
 #include <memory>
 #include <utility>
 
+#include "broker/remote/eviction.h"
+#include "broker/remote/eviction_check.h"
 #include "broker/remote/replica_context.h"
 #include "broker/remote/work_schedule.h"
 #include "metadata/config/tiering.h"
@@ -25,8 +27,9 @@ class ReplicaRetention : public std::enable_shared_from_this<ReplicaRetention> {
   static constexpr absl::Duration kPause = absl::Seconds(1);
   static constexpr int64_t kEarlyEvictionPercent = 80;
 
-  explicit ReplicaRetention(std::shared_ptr<ReplicaContext> replica)
-      : replica_(std::move(replica)) {}
+  ReplicaRetention(std::shared_ptr<ReplicaContext> replica,
+                   std::shared_ptr<EvictionCheck> check)
+      : replica_(std::move(replica)), check_(std::move(check)) {}
 
   // Begins what is due. `image` must have the partition. It evicts nothing from
   // `needed` on.
@@ -41,6 +44,9 @@ class ReplicaRetention : public std::enable_shared_from_this<ReplicaRetention> {
   }
   void BeginEviction(const image::PartitionState& state,
                      const config::Tiering& tiering, Offset needed);
+  // Keeps the records whose chunks are damaged, or need a check first. It
+  // returns an error in the first case.
+  absl::Status ProtectLastCopy(Eviction* eviction);
   // Asks the leader to upload the closed segments of this follower. It repeats
   // that until they are in the store.
   void AskForUpload(const image::PartitionState& state);
@@ -52,6 +58,7 @@ class ReplicaRetention : public std::enable_shared_from_this<ReplicaRetention> {
   void EndRemoval(const absl::Status& status);
 
   const std::shared_ptr<ReplicaContext> replica_;
+  const std::shared_ptr<EvictionCheck> check_;
   RemoteContext* const context_ = replica_->context();
   const std::shared_ptr<Partition> partition_ = replica_->partition();
 

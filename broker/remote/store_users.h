@@ -23,18 +23,20 @@ class StoreUsers {
 
   explicit StoreUsers(RemoteContext* context) : context_(context) {}
 
-  // Regularly asks the brokers whose answers decide who the keeper is.
+  // Regularly asks the brokers whose answers decide who the keeper is. The
+  // keeper gets the suspects of this broker, and returns its verdict.
   void Tick();
   // Asks all unfenced brokers, and passes those that have answered to `done`.
   void AskAll(const std::function<void(Brokers)>& done) {
-    Ask(UnfencedBrokers(context_->image()), done);
+    Ask(UnfencedBrokers(context_->image()), RemoteCall(), done);
   }
   bool CanUseStore(BrokerId broker) const;
   // Returns true if this broker is the keeper.
   bool IsKeeper() const;
 
  private:
-  void Ask(const Brokers& brokers, const std::function<void(Brokers)>& done);
+  void Ask(const Brokers& brokers, RemoteCall call,
+           const std::function<void(Brokers)>& done);
 
   RemoteContext* const context_;
 

@@ -4,9 +4,7 @@
 
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
 #include "metadata/config/effective.h"
-#include "metadata/image/image_parts.h"
 #include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -16,20 +14,7 @@ namespace barnabas::broker {
 namespace {
 
 constexpr char kSweepProblem[] = "old objects are not deleted";
-constexpr char kMissingProblem[] = "the store is damaged";
 constexpr size_t kDeletionsAtOnce = 8;
-
-bool HasPrefix(const archive::Objects& objects, const std::string& prefix) {
-  const auto first = objects.lower_bound(prefix);
-  return first != objects.end() && first->first.starts_with(prefix);
-}
-
-std::string OwnerText(const image::ClusterImage& image,
-                      const std::string& name) {
-  const image::TopicState* const topic = image.FindTopic(
-      TopicId::Parse(name.substr(0, name.find('/'))).value_or(TopicId()));
-  return topic == nullptr ? "" : " of topic " + topic->name;
-}
 
 }  // namespace
 
@@ -62,31 +47,36 @@ void Sweep::ReadOwnCatalog(bool whole,
       });
 }
 
-void Sweep::LoadRule(const std::string& root,
+void Sweep::LoadRule(const std::string& root, const archive::Catalog& catalog,
                      const archive::Result<Rule>& done) {
+  const int64_t revoked =
+      catalog.RevokedFrom(context_->image(), RestoreWindow());
   context_->archive().LoadPoint(root, [=, this](const auto& point) {
     if (!point.ok()) return done(point.status());
     context_->archive().Collect(
-        *point, [=](absl::StatusOr<archive::Objects> named) {
+        *point, [=](const absl::StatusOr<archive::Inventory>& named) {
           if (!named.ok()) return done(named.status());
-          done(std::make_shared<archive::GarbageRule>(
-              *archive::StampOf(root), **point, *std::move(named)));
+          const auto rule = std::make_shared<archive::GarbageRule>(
+              archive::GarbageRuleOf(*archive::StampOf(root), **point, *named));
+          rule->DropFrom(revoked);
+          done(rule);
         });
   });
 }
 
 void Sweep::Tick(bool is_keeper) {
-  if (running_) return;
+  if (running_) return proof_->NoteDelay(context_->Now() - began_);
   if (!is_keeper) {
-    missing_ = 0;
-    for (const char* each : {kSweepProblem, kMissingProblem})
-      context_->Note(each, absl::OkStatus());
-    return;
+    // It must verify the point at once if it becomes the keeper again.
+    ended_ = -absl::InfiniteDuration();
+    proof_->Reset();
+    return context_->Note(kSweepProblem, absl::OkStatus());
   }
   absl::Duration pause = IntervalOf(context_->image());
   if (failures_ > 0)
     pause = DoubledDelay({absl::Milliseconds(500), pause}, failures_);
   const std::string point = context_->image().remote_store().point();
+  pause = std::min(pause, proof_->PauseMax(point));
   if (std::exchange(context_->sweep_wanted, false)) {
     ended_ = -absl::InfiniteDuration();
     failures_ = 0;
@@ -95,61 +85,21 @@ void Sweep::Tick(bool is_keeper) {
       point.empty())
     return;
   running_ = true;
-  FindMissing(point);
+  began_ = context_->Now();
+  proof_->Run(point, std::bind_front(&Sweep::OnVerified, this));
 }
 
-void Sweep::FindMissing(const std::string& point) {
-  context_->archive().Verify(
-      point,
-      [this](const absl::StatusOr<archive::Archive::Verified>& verified) {
-        if (!verified.ok()) return End(verified.status());
-        const archive::Objects& missing = verified->missing;
-        missing_ = std::ssize(missing);
-        const absl::Status damage =
-            missing.empty()
-                ? absl::OkStatus()
-                : remote::DamagedObject(absl::StrCat(
-                      "it lacks ", missing_, " of ", verified->objects,
-                      " objects, such as ", missing.begin()->first,
-                      OwnerText(context_->image(), missing.begin()->first)));
-        context_->Note(kMissingProblem, damage, v1::HEALTH_KIND_REMOTE_DAMAGED);
-        on_missing_(missing);
-        // Earlier points may be the only intact ones.
-        damage.ok() ? FindGarbage() : Repair(missing, damage);
-      });
-}
-
-void Sweep::Repair(const archive::Objects& missing,
-                   const absl::Status& damage) {
-  const image::ClusterImage image = context_->image();
-  std::vector<std::pair<TopicPartition, BrokerId>> replicas;
-  image.parts()->remote.ForEach(
-      [&](const TopicPartition& key, const image::RemoteLink& each) {
-        if (each->manifest().empty() ||
-            !HasPrefix(missing, absl::StrCat(key.topic.ToString(), "/",
-                                             key.partition.value(), "/")))
-          return;
-        for (const BrokerId id : image.FindPartition(key)->isr)
-          replicas.emplace_back(key, id);
-      });
-  const auto ask = [=, this](size_t i, const archive::Done& done) {
-    const TopicPartition key = replicas[i].first;
-    RemoteCall call;
-    call.set_partition(key.ToString());
-    call.set_leader_epoch(image.FindPartition(key)->leader_epoch.value());
-    call.set_repair(true);
-    context_->Call(replicas[i].second, call,
-                   std::min(image.RemoteOf(key).size_bytes(), kGiB),
-                   [=](const auto& answer) {
-                     // The next sweep finds what is still missing.
-                     LOG_IF(WARNING, !answer.ok())
-                         << "The objects of partition " << key
-                         << " were not repaired: " << answer.status().message();
-                     done(absl::OkStatus());
-                   });
-  };
-  env::RunSteps(replicas.size(), 1, ask,
-                [=, this](const absl::Status&) { End(damage); });
+void Sweep::OnVerified(const absl::StatusOr<archive::Objects>& missing) {
+  unproven_ = !missing.ok() || !missing->empty() || !proof_->has_read_all();
+  spared_.clear();
+  if (!missing.ok()) return End(absl::OkStatus());
+  for (const auto& [name, size] : *missing) {
+    const auto key = archive::PartitionOfObject(name);
+    // Earlier points may be the only intact ones.
+    if (!key.has_value()) return End(absl::OkStatus());
+    spared_.push_back(*key);
+  }
+  FindGarbage();
 }
 
 void Sweep::FindGarbage() {
@@ -161,19 +111,22 @@ void Sweep::FindGarbage() {
             catalog->ChooseRoot(context_->image(), RestoreWindow());
         if (!root.has_value()) return End(absl::OkStatus());
         found_.set_root(root->ToString());
-        LoadRule(found_.root(), [this](const absl::StatusOr<Rule>& rule) {
-          if (!rule.ok()) return End(rule.status());
-          rule_ = *rule;
-          const auto visit = [this](const object::ListedObject& each) {
-            if (found_.names_size() < kNamesMax && rule_->IsGarbage(each.name))
-              found_.add_names(each.name);
-          };
-          context_->archive().List(
-              "", visit, [this](const absl::Status& status) {
-                status.ok() && !found_.names().empty() ? Confirm()
-                                                       : End(status);
-              });
-        });
+        LoadRule(found_.root(), *catalog,
+                 [this](const absl::StatusOr<Rule>& rule) {
+                   if (!rule.ok()) return End(rule.status());
+                   rule_ = *rule;
+                   for (const TopicPartition& key : spared_) rule_->Spare(key);
+                   const auto visit = [this](const object::ListedObject& each) {
+                     if (found_.names_size() < kNamesMax &&
+                         rule_->IsGarbage(each.name))
+                       found_.add_names(each.name);
+                   };
+                   context_->archive().List(
+                       "", visit, [this](const absl::Status& status) {
+                         status.ok() && !found_.names().empty() ? Confirm()
+                                                                : End(status);
+                       });
+                 });
       });
 }
 
@@ -209,7 +162,7 @@ void Sweep::Serve(const internal::v1::SweepCall& call,
         if (!root.has_value() ||
             !catalog->PermitsRoot(*root, context_->image(), RestoreWindow()))
           return reply(NotYet("the restore window still needs earlier points"));
-        LoadRule(call.root(), [=](const absl::StatusOr<Rule>& rule) {
+        LoadRule(call.root(), *catalog, [=](const absl::StatusOr<Rule>& rule) {
           if (!rule.ok()) return reply(rule.status());
           for (const std::string& name : call.names()) {
             if (!(*rule)->IsGarbage(name))
@@ -224,6 +177,11 @@ void Sweep::Delete() {
   // The user may have raised the window during the listing, to keep a point.
   if (WindowMs() > window_ms_)
     return End(NotYet("the restore window has grown"));
+  if (context_->image().version().value() >= rule_->revoked_from())
+    return End(NotYet("the cluster has reached the revoked versions"));
+  if (archive::StampOf(found_.root()) >
+      archive::OldestPointInUse(context_->image()))
+    return End(NotYet("the restore of a topic has begun"));
   context_->archive().Mark(
       archive::FloorName(*archive::StampOf(found_.root())),
       [this](const absl::Status& marked) {
@@ -251,8 +209,8 @@ void Sweep::End(const absl::Status& status) {
   if (status.ok() && count == kNamesMax) return FindGarbage();
   running_ = false;
   ended_ = context_->Now();
-  failures_ = status.ok() ? 0 : failures_ + 1;
-  context_->Note(kSweepProblem, missing_ > 0 ? absl::OkStatus() : status);
+  failures_ = status.ok() && !unproven_ ? 0 : failures_ + 1;
+  context_->Note(kSweepProblem, status);
 }
 
 }  // namespace barnabas::broker

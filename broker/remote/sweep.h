@@ -6,16 +6,17 @@
 // checks the claim, and deletes. A restore writes its claim before it reads the
 // floor, so one of the two notices the other.
 //
-// The listing also finds missing objects, which replicas then upload again. It
-// runs on the loop of the context.
+// Each sweep first verifies the newest point. It keeps the objects of
+// partitions with a damaged chunk, and all objects while a bundle or the point
+// is damaged. It runs on the loop of the context.
 #ifndef BARNABAS_BROKER_REMOTE_SWEEP_H_
 #define BARNABAS_BROKER_REMOTE_SWEEP_H_
 
-#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "broker/remote/point_proof.h"
 #include "broker/remote/remote_context.h"
 #include "broker/remote/store_users.h"
 
@@ -27,10 +28,8 @@ class Sweep {
   // With more, the next sweep follows at once.
   static constexpr size_t kNamesMax = 20'000;
 
-  using OnMissing = std::function<void(const archive::Objects&)>;
-
-  Sweep(RemoteContext* context, StoreUsers* users, OnMissing on_missing)
-      : context_(context), users_(users), on_missing_(std::move(on_missing)) {}
+  Sweep(RemoteContext* context, StoreUsers* users, PointProof* proof)
+      : context_(context), users_(users), proof_(proof) {}
 
   // The time between two sweeps.
   static absl::Duration IntervalOf(const image::ClusterImage& image);
@@ -38,20 +37,17 @@ class Sweep {
   // Begins a sweep if one is due.
   void Tick(bool is_keeper);
   void Serve(const internal::v1::SweepCall& call, const RemoteReply& reply);
-  // The objects of the newest point that the last sweep did not find.
-  int64_t missing() const { return missing_; }
 
  private:
-  using Rule = std::shared_ptr<const archive::GarbageRule>;
+  using Rule = std::shared_ptr<archive::GarbageRule>;
 
   int64_t WindowMs() const;
   archive::Window RestoreWindow() const;
   void ReadOwnCatalog(bool whole,
                       const archive::Result<archive::Catalog>& done);
-  void LoadRule(const std::string& root, const archive::Result<Rule>& done);
-  void FindMissing(const std::string& point);
-  // Asks the replicas of the damaged partitions.
-  void Repair(const archive::Objects& missing, const absl::Status& damage);
+  void LoadRule(const std::string& root, const archive::Catalog& catalog,
+                const archive::Result<Rule>& done);
+  void OnVerified(const absl::StatusOr<archive::Objects>& missing);
   void FindGarbage();
   void Confirm();
   void ConfirmWithOneOf(std::vector<BrokerId> others);
@@ -60,12 +56,15 @@ class Sweep {
 
   RemoteContext* const context_;
   StoreUsers* const users_;
-  const OnMissing on_missing_;
+  PointProof* const proof_;
 
   bool running_ = false;
+  absl::Duration began_;
   absl::Duration ended_ = -absl::InfiniteDuration();
   int failures_ = 0;
-  int64_t missing_ = 0;
+  // The verification has failed or found damage, and has its own finding.
+  bool unproven_ = false;
+  std::vector<TopicPartition> spared_;
   // The root and the garbage of the running sweep.
   internal::v1::SweepCall found_;
   // The rule of that root, and the restore window for which it was chosen.

@@ -6,6 +6,7 @@
 
 #include "broker/remote/chunk_uploader.h"
 #include "broker/remote/chunk_witness.h"
+#include "broker/remote/eviction_check.h"
 #include "broker/remote/object_repair.h"
 #include "broker/remote/replica_restart.h"
 #include "broker/remote/replica_retention.h"
@@ -23,7 +24,8 @@ TieredReplica::TieredReplica(RemoteContext* context, Slots* slots,
       uploader_(std::make_shared<ChunkUploader>(replica_, &slots->uploads,
                                                 slots->on_free)),
       witness_(std::make_shared<ChunkWitness>(replica_, &slots->checks)),
-      retention_(std::make_shared<ReplicaRetention>(replica_)),
+      recheck_(std::make_shared<EvictionCheck>(replica_, &slots->rechecks)),
+      retention_(std::make_shared<ReplicaRetention>(replica_, recheck_)),
       restart_(std::make_shared<ReplicaRestart>(replica_)) {}
 
 void TieredReplica::Stop() {
@@ -38,6 +40,7 @@ void TieredReplica::Tick(const image::ClusterImage& image,
   CHECK(image.FindPartition(partition()->key()) != nullptr)
       << "the replica of a deleted partition is stopped";
   replica_->copy().Refresh(image);
+  recheck_->Tick();
   retention_->Tick(image, tiering, needed);
   restart_->Tick(image);
   uploader_->Tick(image, tiering);
@@ -60,7 +63,7 @@ void TieredReplica::Serve(const RemoteCall& call, const RemoteReply& reply) {
   const archive::Done done = [reply](const absl::Status& status) {
     status.ok() ? reply(RemoteAnswer()) : reply(status);
   };
-  if (call.has_repair()) return Repair(done);
+  if (call.has_repair()) return Repair(call, done);
   if (call.has_expire()) return retention_->ConfirmExpiry(call, done);
   done(MalformedPeerMessage());
 }
@@ -73,6 +76,11 @@ void TieredReplica::ServePositions(const RemoteCall& call,
   answer.set_evicts(partition()->tier().evicts());
   answer.set_stable_end(now.stable_end.value());
   answer.set_local_start(now.local_start.value());
+  if (call.has_recheck()) {
+    if (const auto end = recheck_->Serve(
+            {Offset(call.recheck().begin()), Offset(call.recheck().end())}))
+      answer.set_checked_end(end->value());
+  }
   if (call.wants_refusal()) {
     if (const absl::Status usable = witness_->CheckAvailable(); !usable.ok())
       *answer.mutable_refusal() = ToProto(usable);
@@ -90,7 +98,7 @@ void TieredReplica::ServePositions(const RemoteCall& call,
   });
 }
 
-void TieredReplica::Repair(const archive::Done& done) {
+void TieredReplica::Repair(const RemoteCall& call, const archive::Done& done) {
   const auto view = replica_->ViewIn(context_->image());
   if (!view.ok()) return done(view.status());
   if (!slots_->uploads.HasFree())
@@ -98,7 +106,7 @@ void TieredReplica::Repair(const archive::Done& done) {
   if (std::exchange(slots_->repairs, true))
     return done(BusyReplica("an earlier repair still runs"));
   slots_->uploads.Take();
-  RepairObjects(context_, *view,
+  RepairObjects(context_, *view, {call.damaged().begin(), call.damaged().end()},
                 [slots = slots_, done](const absl::Status& status) {
                   slots->uploads.Release();
                   slots->repairs = false;

@@ -16,6 +16,7 @@ namespace barnabas::broker {
 
 class ChunkUploader;
 class ChunkWitness;
+class EvictionCheck;
 class ReplicaRestart;
 class ReplicaRetention;
 
@@ -27,6 +28,7 @@ class TieredReplica {
   struct Slots {
     ChunkSlots uploads = {};
     ChunkSlots checks = {};
+    ChunkSlots rechecks = {};
     // A repair may outlast its call. Only one runs, so that new chunks keep
     // their slots.
     bool repairs = false;
@@ -54,7 +56,7 @@ class TieredReplica {
  private:
   void ServePositions(const RemoteCall& call, const Partition::Positions& now,
                       const RemoteReply& reply);
-  void Repair(const archive::Done& done);
+  void Repair(const RemoteCall& call, const archive::Done& done);
 
   RemoteContext* const context_;
   Slots* const slots_;
@@ -62,6 +64,7 @@ class TieredReplica {
   const std::shared_ptr<ReplicaContext> replica_;
   const std::shared_ptr<ChunkUploader> uploader_;
   const std::shared_ptr<ChunkWitness> witness_;
+  const std::shared_ptr<EvictionCheck> recheck_;
   const std::shared_ptr<ReplicaRetention> retention_;
   const std::shared_ptr<ReplicaRestart> restart_;
 };

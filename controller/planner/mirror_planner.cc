@@ -225,7 +225,9 @@ class MirrorPlan {
   }
 
   void SkipSchemaIds() {
-    if (schema_id_margin_ == 0) return;
+    // Restored records have the schema ids of this cluster.
+    if (schema_id_margin_ == 0 || view::RestoredPointOf(*mirror_).has_value())
+      return;
     const bool failover = schema_id_margin_ == kFailoverSchemaIdMargin;
     const bool repeated =
         std::ranges::any_of(topics_, [&](const image::TopicState* topic) {

@@ -8,7 +8,9 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "metadata/access/authorizer.h"
 #include "metadata/config/effective.h"
 #include "metadata/config/quantity.h"
@@ -18,6 +20,16 @@
 #include "proto/types/text.h"
 
 namespace barnabas::view {
+
+std::optional<int64_t> RestoredPointOf(const v1::Mirror& mirror) {
+  absl::string_view source = mirror.source();
+  int64_t version = 0;
+  if (!mirror.name().starts_with(kRestoreMirrorPrefix) ||
+      !absl::ConsumePrefix(&source, kRestoreSourcePrefix) ||
+      !absl::SimpleAtoi(source, &version))
+    return std::nullopt;
+  return version;
+}
 
 absl::StatusOr<const v1::Mirror*> FindMirror(const image::ClusterImage& image,
                                              const std::string& name) {
@@ -32,6 +44,12 @@ absl::StatusOr<const v1::Mirror*> FindMirror(const image::ClusterImage& image,
 absl::Status CheckNoCopy(const image::TopicState& topic) {
   if (!topic.IsReadOnly()) return absl::OkStatus();
   const std::string& mirror = topic.mirror->mirror();
+  if (mirror.starts_with(kRestoreMirrorPrefix))
+    return MakeError(
+        ErrorCode::kReadOnlyTopic,
+        absl::StrCat("topic ", topic.name,
+                     " is read-only, because it is being restored"),
+        "wait for barnabas topic restore, or repeat it if it was interrupted");
   return MakeError(
       ErrorCode::kReadOnlyTopic,
       absl::StrCat("topic ", topic.name, " is read-only, because mirror ",
@@ -88,6 +106,16 @@ std::vector<v1::HealthFinding> FindingsOf(const v1::DescribedMirror& mirror) {
     finding.set_message(absl::StrCat(parts...));
     finding.set_hint(absl::StrCat("barnabas mirror ", command, " ", name));
   };
+  if (RestoredPointOf(mirror.mirror()).has_value()) {
+    if (!mirror.runners().empty()) return findings;
+    add(v1::HEALTH_KIND_MIRROR_STOPPED, "delete",
+        "the restore of a topic is unfinished, and keeps old objects in the "
+        "store");
+    findings.back().mutable_hint()->insert(
+        0,
+        "repeat barnabas topic restore; to give up, delete the topic and run ");
+    return findings;
+  }
   if (mirror.copying() > 0 ||
       (mirror.topics().empty() && !mirror.mirror().finished())) {
     if (mirror.runners().empty()) {

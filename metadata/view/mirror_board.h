@@ -20,6 +20,13 @@
 
 namespace barnabas::view {
 
+// `topic restore` uses a temporary mirror whose name has the first prefix. Its
+// source has the second prefix and the version of a restore point.
+inline constexpr char kRestoreMirrorPrefix[] = "__restore.";
+inline constexpr char kRestoreSourcePrefix[] = "backup:";
+// Returns that version, or nullopt for any other mirror.
+std::optional<int64_t> RestoredPointOf(const v1::Mirror& mirror);
+
 // Error: UNKNOWN_MIRROR.
 absl::StatusOr<const v1::Mirror*> FindMirror(const image::ClusterImage& image,
                                              const std::string& name);

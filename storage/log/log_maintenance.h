@@ -124,6 +124,9 @@ class LogMaintenance {
   // on the writer.
   virtual void RewriteAbortedFiles(Offset from) = 0;
 
+  // Returns the end of the segments that `kept` does not keep. Call on the
+  // writer.
+  virtual Offset PlanStart(const KeptRange& kept) const = 0;
   // PartitionLog::AdvanceStart in two steps on the writer. The first returns a
   // task for any thread, which does the syncs, or null if nothing would go. The
   // second does nothing if the log was trimmed or truncated in between.

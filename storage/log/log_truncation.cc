@@ -278,6 +278,10 @@ absl::Status SegmentedLog::RecordStart(Offset offset) {
   return Fail(status);
 }
 
+Offset SegmentedLog::PlanStart(const KeptRange& kept) const {
+  return PlanRetention(Segments(), kept).end;
+}
+
 absl::AnyInvocable<void()> SegmentedLog::PrepareStart(const KeptRange& kept,
                                                       Offset limit) {
   const Facts now = facts();

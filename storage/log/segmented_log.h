@@ -108,6 +108,7 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   void RewriteAbortedFiles(Offset from) override;
   absl::AnyInvocable<void()> TakeDeleted() override;
   void ExpireProducers(bool writable) override;
+  Offset PlanStart(const KeptRange& kept) const override;
   absl::AnyInvocable<void()> PrepareStart(const KeptRange& kept,
                                           Offset limit) override;
   absl::Status ApplyPreparedStart() override;

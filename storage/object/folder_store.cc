@@ -67,7 +67,8 @@ void FolderStore::Run(const std::string& name, std::function<void(Result)> done,
 }
 
 absl::Status FolderStore::CheckMounted(const std::string& name) const {
-  if (name == kIdentityName || options_.files->Exists(PathOf(kIdentityName)))
+  if (name == kIdentityName || options_.files->Exists(PathOf(kIdentityName)) ||
+      options_.files->IsDirectory(PathOf(kClaimsFolder)))
     return absl::OkStatus();
   return MakeError(
       ErrorCode::kRemoteUnavailable,

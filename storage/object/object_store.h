@@ -8,8 +8,8 @@
 // take effect, at any later time. A store may also return wrong bytes, so
 // callers check what they read.
 //
-// Errors: REMOTE_UNAVAILABLE with the cause, OVERLOADED, and INVALID_REQUEST
-// for a name that IsObjectName refuses.
+// Errors: REMOTE_UNAVAILABLE with the cause, OVERLOADED, CORRUPT_RECORD for an
+// archived object, and INVALID_REQUEST for a name that IsObjectName refuses.
 #ifndef BARNABAS_STORAGE_OBJECT_OBJECT_STORE_H_
 #define BARNABAS_STORAGE_OBJECT_OBJECT_STORE_H_
 
@@ -25,8 +25,10 @@
 
 namespace barnabas::object {
 
-// The first object of a store. A folder without it may be an empty mount point.
+// The first object of a store. A folder that has neither this object nor the
+// folder of claims may be an empty mount point.
 inline constexpr char kIdentityName[] = "identity";
+inline constexpr char kClaimsFolder[] = "claims";
 inline constexpr size_t kNameBytesMax = 400;
 
 // A name has parts with '/' between them. A part consists of letters, digits
@@ -43,6 +45,8 @@ struct ByteRange {
 struct ListedObject {
   std::string name;
   int64_t size = 0;
+  // Its storage class may not permit reads.
+  bool archived = false;
 
   bool operator==(const ListedObject&) const = default;
 };

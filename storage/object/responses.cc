@@ -160,12 +160,16 @@ absl::StatusOr<Listing> ParseListing(std::string_view text,
   const bool escaped = TextOf(xml, "/EncodingType") == "url";
   std::string key;
   std::string size;
+  bool archived = false;
   for (const auto& [path, value] : xml) {
     if (path == "/ListBucketResult/Contents/Key")
       key = escaped ? Unescape(value) : value;
     if (path == "/ListBucketResult/Contents/Size") size = value;
+    if (path == "/ListBucketResult/Contents/StorageClass")
+      archived = value == "GLACIER" || value == "DEEP_ARCHIVE";
     if (path != "/ListBucketResult/Contents") continue;
     ListedObject object;
+    object.archived = std::exchange(archived, false);
     if (key.empty() ||
         !absl::SimpleAtoi(std::exchange(size, ""), &object.size) ||
         object.size < 0)
@@ -197,7 +201,8 @@ Refusal ParseRefusal(const HttpResponse& response) {
                          code == "InvalidAccessKeyId" ||
                          code == "SignatureDoesNotMatch";
   refusal.status = MakeError(
-      ErrorCode::kRemoteUnavailable,
+      code == "InvalidObjectState" ? ErrorCode::kCorruptRecord
+                                   : ErrorCode::kRemoteUnavailable,
       code.empty() ? absl::StrCat("unexpected response with the HTTP status ",
                                   response.status)
                    : absl::StrCat(code, " (HTTP ", response.status, ")",

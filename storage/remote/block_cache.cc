@@ -191,13 +191,13 @@ void BlockCache::OnDownloaded(Entry* entry, object::Download found) {
       piece.is_intact(**found))
     return Finish(entry, **std::move(found));
   if (++entry->attempts < kAttemptsMax) return Download({entry});
-  Finish(entry, DamagedObject(absl::StrCat(
-                    "the object ", piece.name,
-                    found->has_value() ? " is damaged" : " is missing",
-                    " in the store")));
+  Finish(entry, WrongDownload(piece.name, found->has_value()));
 }
 
 void BlockCache::Finish(Entry* entry, absl::StatusOr<std::string> bytes) {
+  if (options_.on_damage != nullptr &&
+      CodeOf(bytes.status()) == ErrorCode::kCorruptRecord)
+    options_.on_damage(entry->piece.name);
   absl::StatusOr<Held> result;
   std::vector<Done> waiters;
   {

@@ -43,6 +43,9 @@ class BlockCache {
     int64_t bytes_max = 256 * kMiB;
     int downloads_max = 64;
     int waiters_max = 20'000;
+    // It gets the name of an object whose download ends with CORRUPT_RECORD, on
+    // a thread of the store. It may be null.
+    std::function<void(const std::string&)> on_damage = nullptr;
   };
   struct Piece {
     std::string name;

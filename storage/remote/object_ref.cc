@@ -52,4 +52,10 @@ absl::Status DamagedObject(std::string_view cause) {
                    "lifecycle rule or other program changes the store");
 }
 
+absl::Status WrongDownload(const std::string& name, bool exists) {
+  return DamagedObject(absl::StrCat("the object ", name,
+                                    exists ? " is damaged" : " is missing",
+                                    " in the store"));
+}
+
 }  // namespace barnabas::remote

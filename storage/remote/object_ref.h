@@ -62,6 +62,8 @@ struct ObjectRef {
 
 // Returns CORRUPT_RECORD for an object in the store.
 absl::Status DamagedObject(std::string_view cause);
+// The same for an object that is missing, or else has wrong bytes.
+absl::Status WrongDownload(const std::string& name, bool exists);
 
 }  // namespace barnabas::remote
 

@@ -56,7 +56,7 @@ void TryManifest(std::string_view bytes) {
 void TryResponse(std::string_view body) {
   const auto listing =
       object::ParseListing(body, "p/", "t/").value_or(object::Listing());
-  for (const auto& [name, size] : listing.objects) {
+  for (const auto& [name, size, archived] : listing.objects) {
     if (!object::IsObjectName(name) || !name.starts_with("t/") || size < 0)
       Die("a listing has only objects of its folder");
   }

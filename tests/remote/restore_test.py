@@ -320,6 +320,40 @@ class RestoreTest(unittest.TestCase):
         self.old.cli('produce notes', feed='fenced\n')
         self.old.await_finding('REMOTE_FOREIGN')
 
+    def test_the_owner_takes_the_store_back_after_a_rehearsal(self):
+        owner = self.enterContext(Nodes(self.store.section, brokers=1)).begin()
+        owner.cli(f'topic create notes -p 1 {EVICTING}')
+        owner.cli('produce notes', feed='before\n')
+        owner.await_eviction('notes')
+        owner.await_point()
+        rehearsal = self.enterContext(Nodes(
+            self.store.section, brokers=1, cluster_id=owner.cluster_id))
+        self.assertRegex(rehearsal.restore().stderr, 'still runs.*--read-only')
+        rehearsal.cli('produce notes -z none', feed='rehearsed\n')
+        rehearsal.await_eviction('notes')
+        rehearsal.await_point()
+        [chunk] = [each for each in self.store.names() if each.count('/') == 2
+                   and b'rehearsed' in self.store.get(each)]
+        self.assertIn('still answers', owner.cli('remote reclaim --yes 2>&1',
+                                                 check=False))
+        rehearsal.stop(100)
+        self.assertTrue(owner.ask('remote reclaim --yes')['changed'])
+        self.assertFalse(owner.ask('remote reclaim --yes')['changed'])
+        rehearsal.start(100)
+        owner.cli('produce notes', feed='after\n')
+        owner.await_eviction('notes')
+        owner.await_point()
+        owner.cli('config set cluster remote.restore.window.ms=1s')
+        owner.wait_for('the sweep', lambda: chunk not in self.store.names())
+        rehearsal.await_finding('REMOTE_FOREIGN.*taken the store back')
+        owner.destroy()
+        self.assertIn('COMPLETE', owner.cli(
+            f'remote points -b {rehearsal.address(101)} '
+            f'--config {owner.folder}/100.yaml'))
+        owner.start_all()
+        owner.restore()
+        self.assertEqual(['before', 'after'], owner.lines('notes'))
+
     def test_a_drill_returns_a_deleted_topic(self):
         old = self.old
         old.cli(f'topic create notes -p 1 {EVICTING}')

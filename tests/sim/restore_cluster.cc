@@ -149,8 +149,11 @@ absl::Status RestoreCluster::InstallImage() {
   ASSIGN_OR_RETURN(const auto point,
                    Call<absl::StatusOr<std::shared_ptr<const archive::Point>>>(
                        &Archive::LoadPoint, inputs_.source));
-  ASSIGN_OR_RETURN(const auto verified, Call<absl::StatusOr<Archive::Verified>>(
-                                            &Archive::Verify, inputs_.source));
+  ASSIGN_OR_RETURN(
+      const auto verified,
+      Call<absl::StatusOr<archive::Verified>>(
+          &Archive::Verify, archive::VerifyScope{.point = inputs_.source,
+                                                 .read_bytes = INT64_MAX}));
   if (!verified.missing.empty())
     return MakeError(ErrorCode::kCorruptRecord,
                      "the store lacks " + verified.missing.begin()->first);

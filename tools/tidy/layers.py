@@ -67,7 +67,8 @@ LAYERS = [
           ('broker/archive/', 'metadata/', 'storage/') + _TYPES + _MESSAGES),
     Layer('broker/remote/',
           ('broker/remote/', 'broker/archive/', 'broker/peer/',
-           'broker/partition/', 'metadata/', 'storage/') + _TYPES + _MESSAGES),
+           'broker/partition/', 'broker/group/', 'broker/transaction/',
+           'metadata/', 'storage/') + _TYPES + _MESSAGES),
     Layer('broker/peer/',
           ('broker/peer/', 'broker/partition/', 'broker/transaction/',
            'metadata/', 'storage/') + _TYPES + _MESSAGES),
@@ -125,6 +126,16 @@ LAYERS = [
           ('tools/', 'broker/archive/',
            'metadata/access/', 'client/', 'metadata/config/', 'metadata/image/',
            'storage/') + _TYPES + _MESSAGES, grpc=True),
+    # These read the object store, name its damage, or recognise the mirror of
+    # `topic restore`. metadata/view/view is the target of mirror_board.
+    *(Layer(f'tools/cli/{folder}/',
+            ('tools/', 'client/', 'metadata/access/', 'metadata/config/',
+             'metadata/schema/', 'storage/', *more) + _TYPES + _MESSAGES,
+            grpc=True) for folder, more in (
+        ('remote', ['broker/archive/']),
+        ('mirror', ['metadata/view/mirror_board', 'metadata/view/view']),
+        ('topic', ['broker/archive/', 'metadata/view/mirror_board',
+                   'metadata/view/view']))),
     # `partition accept-loss` reads the metadata of a stopped broker.
     Layer('tools/cli/partition/',
           ('tools/', 'client/', 'metadata/config/', 'metadata/image/',

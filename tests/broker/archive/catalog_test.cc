@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/archive/cuts.h"
+#include "broker/archive/restore_plan.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "tests/metadata/image/image_builder.h"
@@ -26,6 +27,25 @@ class CatalogTest : public testing::Test {
     return CodeOf(catalog_.CheckOwner(builder_.image()));
   }
 
+  // This cluster has the point 0. A rehearsal has the claim 500 and a point.
+  void AddRehearsal() {
+    catalog_.Add(ClaimOf(builder_.image()));
+    catalog_.Add(PointName{0, 0, 1, SpanAt(builder_.image(), 0).value_or(0), 1,
+                           true, "ab"}
+                     .ToString());
+    catalog_.Add(
+        ClaimName(500, builder_.image().cluster_id(), image::TestId(9)));
+    AddPoint(510, 0);
+  }
+  void Revoke() {
+    Revocation revocation =
+        catalog_.PlanRevocation(builder_.image(), 50).value();
+    catalog_.Add(revocation.ToString());
+    EXPECT_EQ(Owner(), ErrorCode::kWrongIdentity);
+    revocation.is_final = true;
+    catalog_.Add(revocation.ToString());
+  }
+
   image::ImageBuilder builder_{image::kRemoteLevel};
   Catalog catalog_;
 };
@@ -33,6 +53,8 @@ class CatalogTest : public testing::Test {
 TEST_F(CatalogTest, NamesKeepTheirFormat) {
   EXPECT_EQ((PointName{9, 7, 1000, 5, 20, true, "ab"}.ToString()),
             "points/00000000000000000009-7-1000-5-20-complete-ab");
+  EXPECT_EQ((Revocation{5, 9, 1000, true}.ToString()),
+            "claims/00000000000000000005-revoked-9-1000");
   EXPECT_EQ(FloorName(9), "floors/00000000000000000009");
   EXPECT_EQ(BundleName(9, 255),
             "bundles/00000000000000000009-00000000000000ff");
@@ -85,6 +107,65 @@ TEST_F(CatalogTest, OnlyTheNewestClaimOwnsTheStore) {
   EXPECT_EQ(Owner(), ErrorCode::kWrongIdentity);
 }
 
+TEST_F(CatalogTest, ARevocationAlsoHidesALatePointAndFloor) {
+  AddRehearsal();
+  const int64_t next_claim = NextClaim(catalog_);
+  Revoke();
+  AddPoint(520, 510);
+  catalog_.Add(FloorName(510));
+  EXPECT_TRUE(catalog_.CheckOwner(builder_.image()).ok());
+  EXPECT_EQ(catalog_.ChoosePoint(999, /*partial=*/true)->version, 0);
+  EXPECT_GE(NextClaim(catalog_), next_claim);
+  EXPECT_EQ(catalog_.RevokedFrom(builder_.image(), {509, 999}), INT64_MAX);
+  EXPECT_EQ(catalog_.RevokedFrom(builder_.image(), {510, 999}), 500);
+}
+
+TEST_F(CatalogTest, TheOwnerCanUseRevokedVersionsLater) {
+  AddRehearsal();
+  Revoke();
+  catalog_.Add(FloorName(505));
+  catalog_.Add(PointName{505, 1, 86'400'000, 7, 1, true, "ab"}.ToString());
+  EXPECT_EQ(catalog_.points.back().version, 505);
+  EXPECT_EQ(catalog_.floor, 505);
+}
+
+TEST_F(CatalogTest, TheFirstStepOfARevocationStopsTheRehearsal) {
+  builder_.Add([](auto& record) {
+    record.mutable_remote_store()->set_restored_at(500);
+  });
+  catalog_.Add(ClaimOf(builder_.image()));
+  ASSERT_TRUE(catalog_.CheckOwner(builder_.image()).ok());
+  catalog_.Add(Revocation{500, 510, 50, /*is_final=*/false}.ToString());
+  EXPECT_EQ(Owner(), ErrorCode::kWrongIdentity);
+}
+
+TEST_F(CatalogTest, AClusterThatDeletesObjectsKeepsTheStore) {
+  AddRehearsal();
+  catalog_.Add(FloorName(510));
+  EXPECT_FALSE(catalog_.PlanRevocation(builder_.image(), 50).ok());
+}
+
+TEST_F(CatalogTest, AnOldCopyOfTheOwnerCannotTakeTheStoreBack) {
+  AddRehearsal();
+  AddPoint(400, 0);
+  EXPECT_FALSE(catalog_.PlanRevocation(builder_.image(), 50).ok());
+}
+
+TEST(IsCovered, ACompletePartitionReachesItsEnd) {
+  Point point;
+  Cut& cut = *point.add_partitions();
+  cut.set_end(9);
+  cut.set_coverage(Cut::COVERAGE_PARTIAL);
+  EXPECT_TRUE(IsCovered(point));
+  cut.set_coverage(Cut::COVERAGE_COMPLETE);
+  EXPECT_FALSE(IsCovered(point));
+  cut.mutable_chain()->set_end(9);
+  cut.mutable_chain()->set_pieces(1);
+  EXPECT_FALSE(IsCovered(point));
+  cut.add_pieces()->set_end(9);
+  EXPECT_TRUE(IsCovered(point));
+}
+
 TEST(GarbageRule, KeepsAllThatALaterCommitCanName) {
   Point root;
   root.set_base_version(7);
@@ -95,7 +176,7 @@ TEST(GarbageRule, KeepsAllThatALaterCommitCanName) {
     return image::TestId(topic).ToString() + partition + std::string(19, '0') +
            stamp + "-" + std::string(16, 'a') + "-" + std::string(64, 'b');
   };
-  const GarbageRule rule(8, root, {{name(1, "/0/", "3"), 1}});
+  GarbageRule rule(8, root, {{name(1, "/0/", "3"), 1}});
   for (const std::string& each :
        {name(1, "/0/", "4"), name(2, "/0/", "6"), BundleName(7, 1)})
     EXPECT_TRUE(rule.IsGarbage(each)) << each;
@@ -108,6 +189,12 @@ TEST(GarbageRule, KeepsAllThatALaterCommitCanName) {
         PointName{7, 0, 1, 7, 1, true, "ab.bak"}.ToString(),
         std::string("notes.txt")})
     EXPECT_FALSE(rule.IsGarbage(each)) << each;
+  rule.Spare(KeyOf(cut));
+  EXPECT_FALSE(rule.IsGarbage(name(1, "/0/", "4")));
+  rule.DropFrom(9);
+  EXPECT_TRUE(rule.IsGarbage(name(1, "/0/", "9")));
+  EXPECT_FALSE(rule.IsGarbage(BundleName(8, 1)));
+  EXPECT_FALSE(rule.IsGarbage(Revocation{9, 9, 1, true}.ToString()));
 }
 
 }  // namespace

@@ -44,6 +44,18 @@ TEST_F(ReplicaRetentionTest, RecordsExpiredChunksAsATrim) {
   EXPECT_EQ(cluster_.state().log_start, Offset(5));
 }
 
+TEST_F(ReplicaRetentionTest, AReadOnlyClusterAppliesNoRetention) {
+  cluster_.builder().Add([this](internal::v1::ClusterRecord& record) {
+    *record.mutable_remote_store() = cluster_.image().remote_store();
+    record.mutable_remote_store()->set_version(
+        cluster_.image().version().Next().value());
+    record.mutable_remote_store()->set_read_only(true);
+  });
+  cluster_.SetTopic("retention.ms", "1000");
+  RunSeconds(10);
+  EXPECT_EQ(cluster_.state().log_start, Offset(0));
+}
+
 TEST_F(ReplicaRetentionTest, TheEndOfTieringTrimsTheEvictedRecords) {
   Evict();
   TurnTieringOff();

@@ -79,6 +79,12 @@ TEST_F(FolderStoreTest, AnEmptyMountPointIsNotAnEmptyStore) {
   EXPECT_FALSE(files_->Exists("store/t"));
 }
 
+TEST_F(FolderStoreTest, AStoreWithClaimsNeedsNoIdentity) {
+  ASSERT_OK(Put("claims/a", "x"));
+  ASSERT_OK(files_->RemoveFile("store/identity"));
+  EXPECT_EQ(Get("claims/a").value(), "x");
+}
+
 TEST_F(FolderStoreTest, AFullFolderKeepsNoPartAndDoesNotBlameTheLogs) {
   files_->plan()->SetCapacity(20'000);
   EXPECT_THAT(Put("a", std::string(50'000, 'x')),

@@ -211,6 +211,14 @@ class RequestTest(MockTest):
             'list-type=2&max-keys=1000&prefix=p%2Ft%2F',
             self.s3.requests[-1].line)
 
+    def test_a_listing_marks_archived_objects(self):
+        body = page('a', 'b', 'c')[1]
+        for key, kind in ('a', 'DEEP_ARCHIVE'), ('b', 'GLACIER_IR'):
+            body = body.replace(f'>{key}</Key>', f'>{key}</Key><StorageClass>'
+                                f'{kind}</StorageClass>')
+        self.assertEqual(['a:1:archived', 'b:1', 'c:1'],
+                         self.store(text(body)).list())
+
     def test_a_wrong_listing_is_an_error(self):
         for response, cause in [
                 (page('other/a'), 'outside of the requested prefix'),

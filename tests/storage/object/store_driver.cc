@@ -141,8 +141,8 @@ class Driver {
       ASSIGN_OR_RETURN(page, Begin<absl::StatusOr<Listing>>(
                                  *store_, &ObjectStore::List, folder, page.next)
                                  .get());
-      for (const auto& [name, size] : page.objects)
-        absl::StrAppend(&text, name, ":", size, " ");
+      for (const auto& [name, size, archived] : page.objects)
+        absl::StrAppend(&text, name, ":", size, archived ? ":archived " : " ");
     } while (!page.next.empty());
     return text;
   }

@@ -25,21 +25,35 @@ namespace {
 
 constexpr absl::Duration kRedriveTimeMax = absl::Seconds(60);
 
-constexpr const char* kPageMethods[] = {
-    "ClusterAdmin/CheckHealth",  "ClusterAdmin/DescribeBalance",
-    "ConfigAdmin/AlterConfig",   "ConfigAdmin/DescribeConfig",
-    "Discovery/DescribeCluster", "Groups/DeleteGroup",
-    "Groups/DescribeGroup",      "Groups/ListGroups",
-    "Groups/RemoveMember",       "Groups/ResetOffsets",
-    "Mirrors/DescribeMirrors",   "Queues/DescribeQueue",
-    "Queues/ListQueues",         "Queues/Requeue",
-    "Remote/DescribeRemote",     "Schemas/GetSchema",
-    "Schemas/GetSchemaSettings", "Schemas/ListSchemas",
-    "Security/CheckAccess",      "Security/DescribeAccess",
-    "Security/WhoAmI",           "TopicAdmin/AddPartitions",
-    "TopicAdmin/AlterTopics",    "TopicAdmin/CreateTopics",
-    "TopicAdmin/DeleteTopics",   "TopicAdmin/DescribeTopic",
-    "TopicAdmin/ListTopics",     "Transactions/ListTransactions"};
+constexpr const char* kPageMethods[] = {"ClusterAdmin/CheckHealth",
+                                        "ClusterAdmin/DescribeBalance",
+                                        "ConfigAdmin/AlterConfig",
+                                        "ConfigAdmin/DescribeConfig",
+                                        "Discovery/DescribeCluster",
+                                        "Groups/DeleteGroup",
+                                        "Groups/DescribeGroup",
+                                        "Groups/ListGroups",
+                                        "Groups/RemoveMember",
+                                        "Groups/ResetOffsets",
+                                        "Mirrors/DescribeMirrors",
+                                        "Queues/DescribeQueue",
+                                        "Queues/ListQueues",
+                                        "Queues/Requeue",
+                                        "Remote/DescribeRemote",
+                                        "Remote/ListPoints",
+                                        "Schemas/GetSchema",
+                                        "Schemas/GetSchemaSettings",
+                                        "Schemas/ListSchemas",
+                                        "Security/CheckAccess",
+                                        "Security/DescribeAccess",
+                                        "Security/WhoAmI",
+                                        "TopicAdmin/AddPartitions",
+                                        "TopicAdmin/AlterTopics",
+                                        "TopicAdmin/CreateTopics",
+                                        "TopicAdmin/DeleteTopics",
+                                        "TopicAdmin/DescribeTopic",
+                                        "TopicAdmin/ListTopics",
+                                        "Transactions/ListTransactions"};
 
 std::unique_ptr<google::protobuf::Message> NewMessage(
     const google::protobuf::Descriptor* type) {

@@ -23,6 +23,7 @@ constexpr char kStoreFolderPattern[] =
     R"((claims|floors|points|bundles|\.incoming|[\w-]{22}(/\d+)?)/)";
 constexpr char kStoreClaimPattern[] = R"(claims/\d{20}(\.[\w-]{22}){2})";
 constexpr char kStoreObjectPattern[] =
+    R"(claims/\d{20}-(stopped|revoked)(-\d+){2}|)"
     R"(floors/\d{20}|bundles/\d{20}-[0-9a-f]{16}|)"
     R"(points/\d{20}(-\d+){4}-(complete|partial)-[0-9a-f]{64}|)"
     R"([\w-]{22}/\d+/\d{20}-[0-9a-f]{16}-[0-9a-f]{64})";

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "client/admin/admin.h"
+#include "metadata/view/mirror_board.h"
 #include "proto/types/error.h"
 #include "proto/types/host_port.h"
 #include "proto/types/name_regex.h"
@@ -141,6 +142,10 @@ v1::Mirror DefaultMirror() {
 
 absl::StatusOr<std::unique_ptr<kafka_client::KafkaSource>> ConnectSource(
     Session& session, const SourceFlags& flags, v1::Mirror* mirror) {
+  if (view::RestoredPointOf(*mirror).has_value())
+    return UsageError(
+        "mirror " + mirror->name() + " belongs to the restore of a topic",
+        "repeat barnabas topic restore");
   kafka_client::KafkaSource::Options options;
   options.bootstrap = flags.address.empty() ? mirror->source() : flags.address;
   options.config_path =

@@ -1,17 +1,18 @@
 // `cluster restore`.
 
 #include <algorithm>
-#include <future>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "broker/archive/archive.h"
-#include "broker/archive/configured_store.h"
 #include "broker/archive/restore_plan.h"
 #include "client/channels.h"
+#include "metadata/config/effective.h"
 #include "metadata/image/features.h"
 #include "metadata/image/snapshot_bytes.h"
 #include "proto/types/error.h"
+#include "proto/types/host_port.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/random.h"
 #include "tools/cli/formats/offset_spec.h"
@@ -23,6 +24,7 @@
 #include "tools/cli/output/units.h"
 #include "tools/cli/quorum/commands.h"
 #include "tools/cli/quorum/metadata_survey.h"
+#include "tools/cli/remote/direct_store.h"
 
 namespace barnabas::cli {
 namespace {
@@ -30,6 +32,8 @@ namespace {
 // For the nodes to answer, with and without --brokers.
 constexpr absl::Duration kNamedNodesPatience = absl::Minutes(10);
 constexpr absl::Duration kNodesPatience = absl::Seconds(10);
+// For the nodes of the former cluster to answer.
+constexpr absl::Duration kOwnerPatience = absl::Seconds(2);
 constexpr absl::Duration kRestoreTimeout = absl::Hours(1);
 constexpr absl::Duration kRestorePoll = absl::Milliseconds(200);
 
@@ -68,43 +72,20 @@ class StoreRestore {
   StoreRestore(Session* session, const RestoreFlags& flags,
                ControllerAccess access,
                std::shared_ptr<rpc::ChannelPool> channels,
-               std::unique_ptr<archive::ConfiguredStore> store)
+               std::unique_ptr<DirectStore> store)
       : session_(*session),
         flags_(flags),
         access_(std::move(access)),
         channels_(std::move(channels)),
         store_(std::move(store)) {}
-  ~StoreRestore() {
-    loop_->Stop();
-    store_->Stop();
-  }
 
   absl::Status Run(int64_t at_ms);
 
  private:
-  // Calls a method of the archive, and waits for its result.
-  template <typename Result, typename Method, typename... Arguments>
-  Result Await(Method method, Arguments... arguments) {
-    const auto promise = std::make_shared<std::promise<Result>>();
-    std::future<Result> future = promise->get_future();
-    loop_->PostAlways([=, this] {
-      (archive_.*method)(arguments..., [promise](Result result) {
-        promise->set_value(std::move(result));
-      });
-    });
-    while (future.wait_for(absl::ToChronoMilliseconds(kRestorePoll)) !=
-           std::future_status::ready) {
-      if (session_.interrupt().WaitFor(absl::ZeroDuration()))
-        return RestoreInterrupted();
-    }
-    return future.get();
-  }
-  absl::StatusOr<archive::Catalog> ReadCatalog() {
-    return Await<absl::StatusOr<archive::Catalog>>(
-        &archive::Archive::ReadCatalog, true);
-  }
   // Loads and checks the point.
   absl::Status Choose(archive::Catalog catalog, int64_t at_ms);
+  void WarnAboutRetention();
+  absl::Status WarnAboutOwner(const archive::Catalog& catalog);
   absl::Status Print();
   // Sets the voters and the brokers.
   absl::Status Survey();
@@ -119,18 +100,12 @@ class StoreRestore {
   const RestoreFlags& flags_;
   const ControllerAccess access_;
   const std::shared_ptr<rpc::ChannelPool> channels_;
-  const std::unique_ptr<archive::ConfiguredStore> store_;
-  const std::shared_ptr<env::ThreadEventLoop> loop_ =
-      std::make_shared<env::ThreadEventLoop>(env::ThreadEventLoop::Options{
-          .clock = &session_.clock(), .name = "restore"});
-  archive::Archive archive_{store_->store(), loop_};
+  const std::unique_ptr<DirectStore> store_;
 
   std::optional<MetadataSurvey> survey_;
   archive::PointName name_;
   std::shared_ptr<const archive::Point> point_;
   image::ClusterImage source_;
-  // The ids of the topics that lack chunks.
-  std::set<std::string> damaged_topics_;
   archive::RestoreInputs inputs_;
 };
 
@@ -138,9 +113,7 @@ absl::Status StoreRestore::Choose(archive::Catalog catalog, int64_t at_ms) {
   for (point_ = nullptr; point_ == nullptr;) {
     ASSIGN_OR_RETURN(name_, catalog.ChoosePoint(at_ms, flags_.partial));
     inputs_.source = name_.ToString();
-    const auto loaded =
-        Await<absl::StatusOr<std::shared_ptr<const archive::Point>>>(
-            &archive::Archive::LoadPoint, inputs_.source);
+    const auto loaded = store_->LoadPoint(inputs_.source);
     if (CodeOf(loaded.status()) == ErrorCode::kCorruptRecord) {
       // A failed upload leaves such a point behind.
       session_.WarnDespiteQuiet("skipping the damaged restore point of " +
@@ -161,30 +134,96 @@ absl::Status StoreRestore::Choose(archive::Catalog catalog, int64_t at_ms) {
         "set cluster.id of all nodes to the id in the store, and format them "
         "again");
   }
-  ASSIGN_OR_RETURN(const auto verified,
-                   Await<absl::StatusOr<archive::Archive::Verified>>(
-                       &archive::Archive::Verify, inputs_.source));
+  ASSIGN_OR_RETURN(
+      const auto verified,
+      store_->Await<absl::StatusOr<archive::Verified>>(
+          &archive::Archive::Verify,
+          archive::VerifyScope{.point = inputs_.source,
+                               .read_bytes = archive::kVerifiedBytes,
+                               .all_bundles = true}));
   inputs_.missing = verified.missing;
-  damaged_topics_.clear();
+  inputs_.damaged_topics.clear();
   if (verified.missing.empty()) return absl::OkStatus();
   const std::string lack = absl::StrCat(
       "the store lacks ", verified.missing.size(), " of the ", verified.objects,
       " objects of the restore point of ", TimeText(name_.time_ms),
-      ", such as ", verified.missing.begin()->first);
-  const bool only_chunks = std::none_of(
-      verified.missing.begin(), verified.missing.end(),
-      [](const auto& each) { return each.first.starts_with("bundles/"); });
-  if (!only_chunks || !flags_.partial) {
-    return MakeError(
-        ErrorCode::kCorruptRecord, lack,
-        only_chunks
-            ? "put them back, or use --partial, after which their "
-              "records cannot be read"
-            : "put them back, or choose an earlier restore point with --at");
-  }
+      ", such as ", archive::DamageText(verified.damage.front()));
+  if (!flags_.partial || verified.missing.contains(inputs_.source))
+    return MakeError(ErrorCode::kCorruptRecord, lack,
+                     "put them back, choose an earlier restore point with "
+                     "--at, or give up their records with --partial");
   session_.WarnDespiteQuiet(lack);
-  for (const auto& [name, size] : verified.missing)
-    damaged_topics_.insert(name.substr(0, name.find('/')));
+  PartitionSet partitions;
+  for (const v1::BackupDamage& each : verified.damage) {
+    if (each.topic().empty()) continue;
+    inputs_.damaged_topics.insert(each.topic_id());
+    partitions.emplace(each.topic(), each.partition());
+  }
+  if (!partitions.empty())
+    session_.WarnDespiteQuiet("these partitions lack records: " +
+                              PartitionsText(partitions));
+  return absl::OkStatus();
+}
+
+void StoreRestore::WarnAboutRetention() {
+  const int64_t age_ms = session_.clock().WallMs() - name_.time_ms;
+  std::set<std::string> topics;
+  for (const archive::Cut& cut : point_->partitions()) {
+    const image::TopicState* const topic =
+        source_.FindTopic(archive::KeyOf(cut).topic);
+    if (cut.start() == cut.end() || !archive::HasRecords(cut) ||
+        topic->IsReadOnly() || topics.contains(topic->name))
+      continue;
+    const config::EffectiveTopicConfig set =
+        config::EffectiveTopicConfigOf(source_, topic->id);
+    // Whoever names a time may want the records that have just expired.
+    if (set.cleanup.deletes && set.retention_ms >= 0 &&
+        (!flags_.at.empty() || age_ms > set.retention_ms / 10))
+      topics.insert(topic->name);
+  }
+  if (topics.empty()) return;
+  constexpr size_t kShown = 10;
+  session_.WarnDespiteQuiet(absl::StrCat(
+      "retention at once deletes the records that have expired since the "
+      "restore point, in ",
+      absl::StrJoin(topics.begin(),
+                    std::next(topics.begin(), static_cast<ptrdiff_t>(std::min(
+                                                  topics.size(), kShown))),
+                    ", "),
+      topics.size() > kShown ? " and other topics" : "",
+      "; barnabas topic restore and --read-only keep them"));
+}
+
+absl::Status StoreRestore::WarnAboutOwner(const archive::Catalog& catalog) {
+  // The newest point has the present addresses.
+  image::ClusterImage owner = source_;
+  if (catalog.points.back().version != name_.version) {
+    const auto newest = store_->LoadPoint(catalog.points.back().ToString());
+    if (CodeOf(newest.status()) != ErrorCode::kCorruptRecord) {
+      RETURN_IF_ERROR(newest.status());
+      ASSIGN_OR_RETURN(owner, image::ReadSnapshot((*newest)->image()));
+    }
+  }
+  std::vector<std::string> endpoints;
+  for (const image::VoterState& each : owner.voters())
+    endpoints.push_back(JoinHostPort(each.host, each.port));
+  owner.ForEachBroker([&](const image::BrokerState& each) {
+    if (const image::BrokerEndpoint* const at = each.FindEndpoint("client"))
+      endpoints.push_back(JoinHostPort(at->host, at->port));
+  });
+  MetadataSurvey survey(channels_.get(), kOwnerPatience, access_.cluster_id);
+  // After a disaster, no node answers.
+  survey.Run(endpoints).IgnoreError();
+  for (const auto& [id, node] : survey.nodes()) {
+    if (!node.answer.has_history() ||
+        node.answer.history().version() < catalog.points.back().version)
+      continue;
+    session_.WarnDespiteQuiet(absl::StrCat(
+        "the cluster that owns the store still runs at ", node.endpoint,
+        ", and loses its backup through this restore; for a rehearsal, add "
+        "--read-only"));
+    break;
+  }
   return absl::OkStatus();
 }
 
@@ -197,7 +236,8 @@ absl::Status StoreRestore::Print() {
   for (const archive::Cut& cut : point_->partitions()) {
     Sum& sum = sums[archive::KeyOf(cut).topic];
     sum.bytes += cut.chain().bytes();
-    if (damaged_topics_.contains(cut.topic_id())) sum.records = "PARTIAL";
+    if (inputs_.damaged_topics.contains(cut.topic_id()))
+      sum.records = "PARTIAL";
     if (cut.coverage() == archive::Cut::COVERAGE_COMPLETE ||
         sum.records == std::string_view("PARTIAL"))
       continue;
@@ -329,9 +369,9 @@ absl::Status StoreRestore::Resume(const NodeMetadata& used, int64_t at_ms) {
 absl::Status StoreRestore::Claim(int64_t at_ms) {
   const std::string claim = archive::ClaimName(
       inputs_.version, source_.cluster_id(), inputs_.first_start_id);
-  RETURN_IF_ERROR(Await<absl::Status>(&archive::Archive::Mark, claim));
+  RETURN_IF_ERROR(store_->Await<absl::Status>(&archive::Archive::Mark, claim));
   // Until the claim, the former cluster could still add and delete points.
-  ASSIGN_OR_RETURN(const archive::Catalog catalog, ReadCatalog());
+  ASSIGN_OR_RETURN(const archive::Catalog catalog, store_->ReadCatalog());
   if (catalog.claim != claim)
     return MakeError(ErrorCode::kVersionMismatch,
                      "another restore has claimed the store meanwhile",
@@ -376,13 +416,14 @@ absl::Status StoreRestore::AwaitPartitions(
 }
 
 absl::Status StoreRestore::Run(int64_t at_ms) {
-  ASSIGN_OR_RETURN(const archive::Catalog catalog, ReadCatalog());
+  ASSIGN_OR_RETURN(const archive::Catalog catalog, store_->ReadCatalog());
   RETURN_IF_ERROR(Choose(catalog, at_ms));
   if (const auto newest = catalog.ChoosePoint(at_ms, /*partial=*/true);
       newest.ok() && !newest->complete && !flags_.partial)
     session_.WarnOnce("the newer restore point of " +
                       TimeText(newest->time_ms) +
                       " lacks records; --partial restores it instead");
+  if (!flags_.read_only) WarnAboutRetention();
   if (session_.dry_run()) {
     RETURN_IF_ERROR(Print());
     session_.PrintDone("the cluster would be restored to " +
@@ -406,6 +447,7 @@ absl::Status StoreRestore::Run(int64_t at_ms) {
   if (asks && !shown && !complete)
     session_.WarnDespiteQuiet(
         "the restore point lacks records of some topics; --dry-run lists them");
+  if (!flags_.read_only) RETURN_IF_ERROR(WarnAboutOwner(catalog));
   const size_t brokers = inputs_.brokers.size();
   RETURN_IF_ERROR(session_.Confirm(absl::StrCat(
       "Restore the backup of ", TimeText(name_.time_ms), " onto ", brokers,
@@ -441,27 +483,14 @@ absl::Status RunRestore(Session& session, const RestoreFlags& flags) {
   if (!flags.at.empty()) {
     ASSIGN_OR_RETURN(at_ms, ParseTimePoint(flags.at, session.clock().Wall()));
   }
-  ASSIGN_OR_RETURN(const config::NodeFile file, LoadNodeFile(flags.config));
-  const auto broker = config::ParseBrokerNode(file);
-  if (!broker.ok() && config::ParseControllerNode(file).ok())
-    return UsageError(
-        flags.config + " is the node file of a controller, and names no store",
-        "use the node file of a broker");
-  if (!broker.ok()) return NodeFileError(broker.status());
-  ASSIGN_OR_RETURN(auto store,
-                   archive::ConfiguredStore::Open(*broker, &session.clock()));
+  ASSIGN_OR_RETURN(auto store, DirectStore::Open(&session, flags.config));
   ASSIGN_OR_RETURN(ControllerAccess access,
                    LoadControllerAccess(session, flags.config));
   session.UseClientOptions(access.options);
   ASSIGN_OR_RETURN(auto channels, client::OpenChannels(access.options));
-  const absl::Status status =
-      StoreRestore(&session, flags, std::move(access), std::move(channels),
-                   std::move(store))
-          .Run(at_ms);
-  // It is no failure to reach the cluster.
-  return CodeOf(status) == ErrorCode::kRemoteUnavailable
-             ? WithExitCode(status, static_cast<int>(ExitCode::kRefused))
-             : status;
+  return AsStoreRefusal(StoreRestore(&session, flags, std::move(access),
+                                     std::move(channels), std::move(store))
+                            .Run(at_ms));
 }
 
 }  // namespace

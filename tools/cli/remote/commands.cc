@@ -1,5 +1,8 @@
 #include "tools/cli/remote/commands.h"
 
+#include <functional>
+#include <memory>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "barnabas/v1/remote.grpc.pb.h"
@@ -10,54 +13,18 @@
 #include "tools/cli/broker/broker_targets.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
+#include "tools/cli/frame/values.h"
 #include "tools/cli/output/units.h"
+#include "tools/cli/remote/direct_store.h"
+#include "tools/cli/remote/store_caller.h"
 
 namespace barnabas::cli {
 namespace {
 
 using RemoteStub = v1::Remote::Stub;
 
-// If this number of brokers cannot use the store, it is probably down.
-constexpr int kStoreRefusalsMax = 3;
-
-// The timeout without --timeout of the calls that wait for the store.
-constexpr absl::Duration kStoreTimeout = absl::Minutes(10);
-
-template <typename Request, typename Response>
-using RemoteMethod = grpc::Status (RemoteStub::*)(grpc::ClientContext*,
-                                                  const Request&, Response*);
-
-// Calls one broker once, because that repeats its requests to the store itself.
-template <typename Request, typename Response>
-absl::StatusOr<Response> AskBroker(Session& session, const BrokerTarget& broker,
-                                   RemoteMethod<Request, Response> method) {
-  ASSIGN_OR_RETURN(client::ClientOptions options, ClientOptionsFor(session));
-  options.request_timeout = session.flags().timeout.value_or(kStoreTimeout);
-  client::NodeCaller caller(options, {broker.endpoint});
-  return client::AskAt<v1::Remote, Response>(
-      &caller, broker.endpoint, client::CallKind::kRead, Request(), method);
-}
-
-template <typename Request, typename Response>
-absl::StatusOr<Response> AskAnyBroker(Session& session,
-                                      RemoteMethod<Request, Response> method) {
-  ASSIGN_OR_RETURN(const auto brokers,
-                   BrokerTargets(session, {}, /*local=*/false));
-  absl::StatusOr<Response> answer =
-      MakeError(ErrorCode::kBrokerNotAvailable, "the cluster has no broker",
-                "barnabas cluster health");
-  absl::Status refusal;
-  int refusals = 0;
-  for (const BrokerTarget& each : brokers) {
-    answer = AskBroker(session, each, method);
-    if (!absl::IsUnavailable(answer.status())) return answer;
-    if (CodeOf(answer.status()) != ErrorCode::kRemoteUnavailable) continue;
-    refusal.Update(answer.status());
-    if (++refusals == kStoreRefusalsMax) break;
-  }
-  RETURN_IF_ERROR(refusal);
-  return answer;
-}
+// A broker of the other cluster that needs longer counts as stopped.
+constexpr absl::Duration kOtherClusterTimeout = absl::Seconds(3);
 
 absl::StatusOr<v1::DescribeRemoteResponse> DescribeRemote(Session& session) {
   ASSIGN_OR_RETURN(const client::ClientOptions options,
@@ -76,11 +43,16 @@ absl::Status StoreFailure(const absl::Status& status) {
 
 absl::Status RunRemoteStatus(Session& session) {
   ASSIGN_OR_RETURN(const auto reply, DescribeRemote(session));
-  Table table{{{"TOPIC"}, {"BACKUP"}, {"EVICTS"}, {"CHUNKS", true}}, {}};
+  Table table{
+      {{"TOPIC"}, {"BACKUP"}, {"EVICTS"}, {"CHUNKS", true}, {"RESTORE-POINT"}},
+      {}};
   for (const v1::RemoteTopic& each : reply.topics())
     table.rows.push_back({each.name(), each.backed_up() ? "yes" : "no",
                           each.evicts() ? "yes" : "no",
-                          ByteText(each.size_bytes())});
+                          ByteText(each.size_bytes()),
+                          each.has_point() ? TimeText(each.point().time_ms())
+                          : reply.topics_have_points() ? "none"
+                                                       : "?"});
   RETURN_IF_ERROR(
       session.Print({TreeOf(reply), "topics", {{"", std::move(table)}}}));
   session.PrintLine(absl::StrCat("store: ", reply.url(),
@@ -94,13 +66,30 @@ absl::Status RunRemoteStatus(Session& session) {
                           ? "no topic has remote.storage.enable=true"
                           : "there is no restore point yet");
   }
+  if (reply.has_verification()) {
+    const v1::BackupVerification& last = reply.verification();
+    session.PrintLine(absl::StrCat("last verified: ", TimeText(last.time_ms()),
+                                   ", by reading ", ByteText(last.read_bytes()),
+                                   " of ", ByteText(last.size_bytes())));
+  }
   return reply.has_error() ? StoreFailure(FromProto(reply.error()))
                            : absl::OkStatus();
 }
 
-absl::Status RunRemotePoints(Session& session) {
-  ASSIGN_OR_RETURN(const auto reply,
-                   AskAnyBroker(session, &RemoteStub::ListPoints));
+absl::StatusOr<v1::ListPointsResponse> ListPoints(Session& session,
+                                                  const std::string& config) {
+  if (config.empty()) {
+    ASSIGN_OR_RETURN(const auto caller, StoreCaller::Create(session));
+    return caller->Ask(v1::ListPointsRequest(), &RemoteStub::ListPoints);
+  }
+  ASSIGN_OR_RETURN(const auto store, DirectStore::Open(&session, config));
+  const auto catalog = store->ReadCatalog();
+  RETURN_IF_ERROR(AsStoreRefusal(catalog.status()));
+  return archive::ListPointsOf(*catalog);
+}
+
+absl::Status RunRemotePoints(Session& session, const std::string& config) {
+  ASSIGN_OR_RETURN(const auto reply, ListPoints(session, config));
   Table table{{{"TIME"}, {"STATE"}, {"VERSION", true}}, {}};
   for (const v1::RestorePoint& each : reply.points())
     table.rows.push_back({TimeText(each.time_ms()),
@@ -109,33 +98,99 @@ absl::Status RunRemotePoints(Session& session) {
   return session.Print({TreeOf(reply), "points", {{"", std::move(table)}}});
 }
 
-absl::Status RunRemoteVerify(Session& session) {
+absl::Status RunRemoteVerify(Session& session, bool full) {
+  ASSIGN_OR_RETURN(const auto caller,
+                   StoreCaller::Create(session, full ? StoreCaller::kFullTimeout
+                                                     : StoreCaller::kTimeout));
+  v1::VerifyRemoteRequest request;
+  request.set_full(full);
   ASSIGN_OR_RETURN(const auto reply,
-                   AskAnyBroker(session, &RemoteStub::VerifyRemote));
-  Table table{
-      {{"POINT"}, {"OBJECTS", true}, {"SIZE", true}, {"MISSING", true}},
-      {{TimeText(reply.point().time_ms()), absl::StrCat(reply.objects()),
-        ByteText(reply.size_bytes()), absl::StrCat(reply.missing())}}};
+                   caller->Ask(request, &RemoteStub::VerifyRemote));
+  if (full && !reply.has_read_bytes())
+    return MakeError(ErrorCode::kUnsupportedFeature,
+                     "the broker runs a version without --full",
+                     "upgrade all brokers");
+  Table table{{{"POINT"},
+               {"OBJECTS", true},
+               {"SIZE", true},
+               {"MISSING", true},
+               {"READ", true}},
+              {{TimeText(reply.point().time_ms()),
+                absl::StrCat(reply.objects()), ByteText(reply.size_bytes()),
+                absl::StrCat(reply.missing()), ByteText(reply.read_bytes())}}};
   RETURN_IF_ERROR(session.Print({TreeOf(reply), "", {{"", std::move(table)}}}));
   if (reply.missing() == 0) return absl::OkStatus();
   for (const std::string& name : reply.missing_names())
     session.PrintLine("missing: " + name);
+  for (const v1::BackupDamage& each : reply.damage()) {
+    if (each.topic().empty()) continue;
+    session.PrintLine("affected: " + archive::DamageText(each));
+  }
   return StoreFailure(MakeError(
       ErrorCode::kCorruptRecord,
-      "the store lacks objects of the newest restore point",
+      "objects of the newest restore point are missing or damaged",
       "run it again soon, because brokers now upload what they still have; "
       "restore the rest from a copy, and check that no lifecycle rule or other "
       "program changes the store"));
 }
 
+// Returns an error if one of the brokers of the other cluster still answers.
+absl::Status CheckOtherCluster(Session& session, StoreCaller& caller,
+                               const v1::ReclaimRemoteResponse& plan) {
+  ASSIGN_OR_RETURN(const auto own, DescribeRemote(session));
+  for (const std::string& endpoint : plan.other_brokers()) {
+    const auto answer =
+        caller.AskAt(endpoint, v1::DescribeRemoteRequest(),
+                     &RemoteStub::DescribeRemote, kOtherClusterTimeout);
+    // This cluster may have the same address.
+    if (answer.ok() ? answer->point().version() <= own.point().version()
+                    : !client::IsAccessRefusal(answer.status()))
+      continue;
+    return MakeError(ErrorCode::kWrongIdentity,
+                     "nothing was changed: the cluster that owns the store "
+                     "still answers at " +
+                         endpoint,
+                     "make sure that no client needs it, and stop it");
+  }
+  return absl::OkStatus();
+}
+
+Table ReclaimTable() { return {{{"CHANGED"}, {"OTHER-POINT"}}, {}}; }
+
+absl::Status RunRemoteReclaim(Session& session) {
+  ASSIGN_OR_RETURN(const auto caller, StoreCaller::Create(session));
+  v1::ReclaimRemoteRequest request;
+  request.set_validate_only(true);
+  ASSIGN_OR_RETURN(auto reply,
+                   caller->Ask(request, &RemoteStub::ReclaimRemote));
+  const std::string other = reply.has_other_point()
+                                ? TimeText(reply.other_point().time_ms())
+                                : "none";
+  RETURN_IF_ERROR(CheckOtherCluster(session, *caller, reply));
+  if (reply.changed() && !session.dry_run()) {
+    RETURN_IF_ERROR(session.Confirm(absl::StrCat(
+        "Take the store back? The restored cluster loses its backup (newest "
+        "restore point: ",
+        other, ") and the records that it has evicted.")));
+    request.set_validate_only(false);
+    ASSIGN_OR_RETURN(reply, caller->Ask(request, &RemoteStub::ReclaimRemote));
+  }
+  Table table = ReclaimTable();
+  table.rows.push_back({reply.changed() ? "yes" : "no", other});
+  RETURN_IF_ERROR(session.Print({TreeOf(reply), "", {{"", std::move(table)}}}));
+  session.PrintDone(reply.changed() ? "this cluster owns the store again"
+                                    : "this cluster already owns the store");
+  return absl::OkStatus();
+}
+
 absl::Status RunRemoteCheck(Session& session) {
-  ASSIGN_OR_RETURN(const auto brokers,
-                   BrokerTargets(session, {}, /*local=*/false));
+  ASSIGN_OR_RETURN(const auto caller, StoreCaller::Create(session));
   Table table{{{"BROKER", true}, {"STATUS"}, {"MESSAGE"}}, {}};
   Tree list = Tree::List();
   absl::Status first;
-  for (const BrokerTarget& each : brokers) {
-    const auto reply = AskBroker(session, each, &RemoteStub::CheckRemote);
+  for (const BrokerTarget& each : caller->brokers()) {
+    const auto reply = caller->AskAt(each.endpoint, v1::CheckRemoteRequest(),
+                                     &RemoteStub::CheckRemote);
     first.Update(reply.status());
     const std::string message =
         reply.ok() ? reply->url() : std::string(reply.status().message());
@@ -148,8 +203,7 @@ absl::Status RunRemoteCheck(Session& session) {
   RETURN_IF_ERROR(session.Print({Tree::Object().Add("brokers", std::move(list)),
                                  "brokers",
                                  {{"", std::move(table)}}}));
-  return CodeOf(first) == ErrorCode::kRemoteUnavailable ? StoreFailure(first)
-                                                        : first;
+  return AsStoreRefusal(first);
 }
 
 }  // namespace
@@ -175,20 +229,45 @@ Command RemoteCommands() {
   Command remote{.name = "remote",
                  .summary = "Show and check the object store and its backup"};
   remote.details =
-      "barnabas cluster restore starts a cluster from the store.\nExample: "
-      "barnabas remote status";
+      "barnabas topic restore brings a topic back from the store, and\n"
+      "barnabas cluster restore a whole cluster.\nExample: barnabas remote "
+      "status";
   const auto add = [&](const char* name, const char* summary,
-                       absl::Status (*run)(Session&)) {
+                       std::function<absl::Status(Session&)> run) -> Command& {
     remote.children.push_back({.name = name, .summary = summary});
-    remote.children.back().run = run;
+    remote.children.back().run = std::move(run);
+    return remote.children.back();
   };
   add("status", "Show the tiered topics and the newest restore point",
       RunRemoteStatus);
-  add("points", "List the restore points in the object store", RunRemotePoints);
-  add("verify", "Check that all objects of the newest restore point exist",
-      RunRemoteVerify);
+  const auto config = std::make_shared<std::string>();
+  Command& points = add(
+      "points", "List the restore points in the object store",
+      [config](Session& session) { return RunRemotePoints(session, *config); });
+  points.flags = {{.names = "--config",
+                   .value = "FILE",
+                   .help = "Read the store that this node file of a broker "
+                           "names. No cluster needs to run.",
+                   .set = SetText(config.get()),
+                   .completes = CompletionKind::kFile}};
+  const auto full = std::make_shared<bool>(false);
+  Command& verify =
+      add("verify", "Check the objects of the newest restore point",
+          [full](Session& session) { return RunRemoteVerify(session, *full); });
+  verify.flags = {{.names = "--full",
+                   .help = "Download all objects and compare their checksums. "
+                           "Default: about 64 MiB of them.",
+                   .set = SetSwitch(full.get())}};
   add("check", "Have each broker write, read, list and delete an object",
       RunRemoteCheck);
+  Command& reclaim = add(
+      "reclaim", "Take the store back from a cluster that was restored from it",
+      RunRemoteReclaim);
+  reclaim.details =
+      "Use it after a rehearsal of cluster restore without --read-only. Stop\n"
+      "the restored cluster first. It loses its backup.";
+  reclaim.writes =
+      Writes{.dry_run = true, .columns = ColumnNames(ReclaimTable())};
   return remote;
 }
 

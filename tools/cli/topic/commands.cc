@@ -8,7 +8,8 @@ Command TopicCommands() {
                 .summary = "Create, show, change and delete topics"};
   topic.children = {TopicCreate(), TopicList(),    TopicDescribe(),
                     TopicAlter(),  TopicDelete(),  TopicOffsets(),
-                    TopicTrim(),   TopicCompact(), TopicSize()};
+                    TopicTrim(),   TopicCompact(), TopicSize(),
+                    TopicRestore()};
   return topic;
 }
 

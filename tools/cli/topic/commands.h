@@ -20,6 +20,7 @@ Command TopicOffsets();
 Command TopicTrim();
 Command TopicCompact();
 Command TopicSize();
+Command TopicRestore();
 
 }  // namespace barnabas::cli
 

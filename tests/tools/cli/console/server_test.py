@@ -16,7 +16,7 @@ READS = {'CheckAccess', 'CheckHealth', 'DescribeAccess', 'DescribeCluster',
          'GetSchemaSettings', 'ListGroups', 'ListSchemas', 'ListTopics',
          'ListTransactions', 'WhoAmI', 'deletions', 'records', 'session', 'sql',
          'DescribeMirrors', 'DescribeQueue', 'ListQueues', 'DescribeBalance',
-         'DescribeRemote'}
+         'DescribeRemote', 'ListPoints'}
 ENDLESS = 'WITH r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r) '
 
 

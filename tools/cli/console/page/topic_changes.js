@@ -68,10 +68,12 @@ export function deleteTopic(name) {
     const {version, partitions} = await describeTopic(name);
     const {apply} = await validated('DeleteTopics', {topic: {name}, expectedVersion: version}, `Deleted ${name}`);
     const sizes = partitions.map(each => each.sizeBytes);
+    const stored = sum(partitions.map(each => each.remoteBytes));
     return {
       apply, next: {view: 'topics'},
-      preview: `${name} is deleted with all its records (${sizes.includes(undefined) ? 'size unknown' : size(sum(sizes))}). ` +
-        'This cannot be undone.',
+      preview: `${name} is deleted with all its records (${sizes.includes(undefined) ? 'size unknown' : size(sum(sizes))}` +
+        (stored ? ` on the brokers, and ${size(stored)} in the object store). ` +
+          'Only a restore point can bring it back.' : '). This cannot be undone.'),
       command: cli('topic delete', [name], {'--yes': true}),
     };
   }, name);

@@ -595,11 +595,11 @@ spec:
           labels:
             severity: ticket
           annotations:
-            summary: "Objects are missing from the store."
-            description: "Reports of missing objects: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Their records cannot be restored, or read once they are evicted. No old objects are deleted."
+            summary: "Objects in the store are missing or damaged."
+            description: "Reports of missing objects: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Their records cannot be restored, or read once they are evicted. Old objects may stay in the store for longer."
             runbook: |-
               1. Stop the lifecycle rule or program that deletes objects.
-              2. `barnabas remote verify` lists the objects. Put them back from a copy, or give up their records with `barnabas topic trim TOPIC --to OFFSET`.
+              2. `barnabas remote verify --full` lists the objects. Put them back from a copy, or give up their records with `barnabas topic trim TOPIC --to OFFSET`.
         - alert: BarnabasStoreForeign
           expr: |-
             (max by (barnabas_cluster) (barnabas_health_findings{job="barnabas", kind="REMOTE_FOREIGN"})) > 0
@@ -610,5 +610,5 @@ spec:
             summary: "The store belongs to another cluster, or to a restore of this one."
             description: "Brokers with a foreign store: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: This cluster has no backup, and evicts nothing. The owner of the store may delete its evicted records."
             runbook: |-
-              1. If the cluster was restored elsewhere, move the clients there and stop this one.
+              1. If the cluster was restored elsewhere, move the clients there and stop this one. If that restore was a rehearsal, stop it and run `barnabas remote reclaim`.
               2. Otherwise correct remote.url. `barnabas cluster health` names the owner.
