@@ -14,6 +14,7 @@ import itertools
 import os
 import pathlib
 import signal
+import subprocess
 import sys
 import tempfile
 import time
@@ -232,6 +233,37 @@ class Bench(contextlib.ExitStack):
             return timed(nodes.restore) + timed(nodes.cli,
                                                 'consume old -o start -n 1')
 
+    @contextlib.contextmanager
+    def _deleted_topic(self, records, replicas):
+        """Yields the nodes, and the seconds that the native producer took."""
+        with self._barnabas('remote.point.interval.ms=5s') as (_, nodes):
+            nodes.cli(f'topic create lost -p 6 -r {replicas} {flags(EVICTS)}')
+            machine.settle()
+            seconds = timed(subprocess.check_output, [
+                'barnabas', '-b', nodes.bootstrap(), 'bench', 'produce', 'lost',
+                '-q', '--size', str(SIZE), '--records', str(records)])
+            nodes.await_eviction('lost')
+            nodes.await_point()
+            nodes.cli('topic delete lost --yes')
+            yield nodes, seconds
+
+    def topic_rate(self, side):
+        with self._deleted_topic(self.records, 3) as (nodes, seconds):
+            if side == 'restore':
+                machine.settle()
+                seconds = timed(nodes.cli, 'topic restore lost')
+            return self.records / 1024 / seconds
+
+    def topic_memory(self, side):
+        records = self.replica_records // (1 if side == 'long' else 10)
+        with self._deleted_topic(records, 1) as (nodes, _):
+            command = subprocess.Popen(
+                ['barnabas', '-b', nodes.bootstrap(), 'topic', 'restore',
+                 'lost', '-q'], stdout=subprocess.DEVNULL)
+            _, status, usage = os.wait4(command.pid, 0)
+            assert status == 0, 'topic restore has failed'
+            return usage.ru_maxrss / 1024
+
 
 _BOTH = ('barnabas', 'kafka')
 # The method, its sides, the aim, and further arguments.
@@ -246,6 +278,9 @@ ROWS = {
                  Aim('p99 ms', 1.2, False)),
     'replica': (Bench.replica, ('tiered', 'plain'), Aim('s', 0.05, False)),
     'restore': (Bench.restore, ('long', 'short'), Aim('s', 1.5, False)),
+    'topic-rate': (Bench.topic_rate, ('restore', 'produce'), Aim('MiB/s', 0.5)),
+    'topic-memory': (Bench.topic_memory, ('long', 'short'),
+                     Aim('MiB', 1.2, False)),
     's3-1': (Bench.s3, ('barnabas', 'curl'), Aim('MiB/s', 0.7), 1),
     's3-100': (Bench.s3, ('barnabas', 'curl'), Aim('MiB/s', 0.7), 100),
 }
@@ -271,7 +306,8 @@ def main():
     parser.add_argument('--scale', type=float, default=1, help='GiB in a '
                         'topic, and thousands of quiet partitions; default 1')
     parser.add_argument('--replica-gib', type=float, default=10,
-                        help='default 10')
+                        help='GiB for the rows replica and topic-memory; '
+                        'default 10')
     parser.add_argument('--programs', metavar='DIR', help='default out/bin',
                         default=HERE / '../../out/bin')
     parser.add_argument('--dir', metavar='DIR',
