@@ -46,6 +46,7 @@ ForwardVerdict ClassifyFailure(const absl::Status& status) {
   switch (CodeOf(status)) {
     case ErrorCode::kNotController:
     case ErrorCode::kControllerNotAvailable:
+    case ErrorCode::kShuttingDown:
       return ForwardVerdict::kAskAnother;
     case ErrorCode::kRequestTimedOut:
       return ForwardVerdict::kLost;

@@ -120,7 +120,12 @@ class PlainCaller:
             producer_id = self._call('Producer', 'InitProducer').producer_id
             offset = 0
             while not self._stopped.is_set():
-                self._forward()
+                try:
+                    self._forward()
+                except grpc.RpcError as error:
+                    # Earlier brokers pass this refusal on to the client.
+                    if relays or 'controller is stopping' not in str(error):
+                        raise
                 if relays:
                     self._relay(producer_id, offset)
                     offset += 1

@@ -18,6 +18,7 @@ TEST(ForwardVerdictTest, RetriesIfNothingWasSentOrTheControllerDoesNotLead) {
   for (const absl::Status& status :
        {absl::UnavailableError("failed to connect to all addresses"),
         MakeError(ErrorCode::kNotController, "it follows"),
+        MakeError(ErrorCode::kShuttingDown, "it stops"),
         MakeError(ErrorCode::kControllerNotAvailable, "nobody leads")}) {
     EXPECT_EQ(ClassifyFailure(status), ForwardVerdict::kAskAnother) << status;
   }
