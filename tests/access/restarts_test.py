@@ -87,6 +87,9 @@ class RestartsTest(SecureTest):
         others = set(cluster.controllers) - {stale}
         wait_for('the right', lambda: not cluster.client('eve', stale).attempt(
             'DescribeTopic', **TOPIC).errors)
+        # A broker gives out its saved metadata if that has no rules yet.
+        saved = cluster.folder / f'data-{HOME}' / 'cluster-metadata'
+        wait_for('the saved rules', lambda: b'CN=eve' in saved.read_bytes())
         cluster.kill(stale)
         cluster.kill(HOME)
         wait_for('the removal', lambda: any(
