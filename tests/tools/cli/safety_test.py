@@ -40,6 +40,7 @@ CHANGES = {
     'quorum recover': '--config NODE', 'quorum remove': '1',
     'quorum replace': '1', 'quorum transfer-leader': '1',
     'quota delete': 'user=u', 'quota set': 'user=v request_percentage=1',
+    'remote reclaim': '',
     'schema delete': 's', 'schema import': 'schemas.json',
     'schema register': 'new s.avsc', 'schema set-level': 's full',
     'schema set-mode': 'readonly',
@@ -58,6 +59,7 @@ CHANGES = {
     'security certs issue user': 'a user --ca ca',
     'storage format': f'disk --node-id 7 --cluster-id {programs.CLUSTER_ID}',
     'topic alter': 't -p 5 -c flush=os', 'topic create': 'new',
+    'topic restore': 't --replace',
     'topic delete': 't', 'topic trim': 't -o 3', 'txn abort': 'id',
 }
 
