@@ -425,6 +425,7 @@ void FollowerRole::SetMarks(Offset high_watermark, Offset log_start) {
 }
 
 void FollowerRole::FollowLogStart() {
+  if (backfills_ && !owner_->AwaitsBackfill()) Report();
   // The leader may wait for a trim that an eviction has overtaken.
   if (state_ == State::kCopying && owner_->tier().evicts() &&
       leader_log_start_ <= log_->facts().log_start)
@@ -501,13 +502,15 @@ void FollowerRole::Report() {
   const bool disk_full = !CheckDisk().ok();
   if (disk_full) AwaitSpace();
   const log::PartitionLog::Facts facts = log_->facts();
+  backfills_ = owner_->AwaitsBackfill();
   stream_->Report({.written = facts.log_end,
                    .durable = facts.durable_end,
                    .log_start = facts.log_start,
                    .probe = probe_,
                    .checked_start = checked_start_,
                    .disk_full = disk_full,
-                   .unread = !owner_->TakeAwaited()},
+                   .unread = !owner_->TakeAwaited(),
+                   .backfills = backfills_},
                   absl::OkStatus());
 }
 

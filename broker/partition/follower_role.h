@@ -77,6 +77,9 @@ class FollowerRole final : private CopyEvents {
     virtual std::shared_ptr<void> Share() = 0;
     virtual void PublishFollowed(Offset high_watermark) = 0;
     virtual const replica::RecordedCauses& causes() const = 0;
+    // Whether the replica must not yet join the in-sync replicas, because it
+    // lacks older records.
+    virtual bool AwaitsBackfill() const = 0;
     // Returns the highest offset up to `wanted` below which the retention of
     // this replica keeps no record.
     virtual Offset ExpiredEnd(Offset wanted) const = 0;
@@ -182,6 +185,8 @@ class FollowerRole final : private CopyEvents {
   env::TimerId retry_timer_ = 0;
   bool log_start_armed_ = false;
   bool awaits_space_ = false;
+  // As in the last report.
+  bool backfills_ = false;
   // The highest marks that the leader has sent in this session.
   uint64_t probe_ = 0;
   Offset leader_high_watermark_;

@@ -139,6 +139,7 @@ void Partition::Replace(Published next) {
                     !leader_.leading() &&
                     (!remote.IsReachedBy(*next.log) ||
                      next.log->facts().log_end < remote.restored_end ||
+                     tier_.AwaitsBackup(remote, *next.log) ||
                      (remote.HasRecords() && syncer_.lent()));
   now_ = std::make_shared<const Published>(std::move(next));
   std::shared_ptr<const Published> old = now_;
@@ -166,11 +167,13 @@ absl::Status Partition::CheckServed(const Published& now,
     return NotLedHere(leadership, key_.partition, topic_);
   }
   if (now.incomplete) {
-    return MakeError(
-        ErrorCode::kLeaderNotAvailable,
-        absl::StrCat("the leader of partition ", key_.partition.value(), " of ",
-                     topic_, " completes its log from the object store"),
-        "try again; if this lasts, run barnabas cluster health");
+    return WithRetryAfter(
+        MakeError(ErrorCode::kLeaderNotAvailable,
+                  absl::StrCat("the leader of partition ",
+                               key_.partition.value(), " of ", topic_,
+                               " completes its log from the object store"),
+                  "try again; if this lasts, run barnabas cluster health"),
+        100);
   }
   return replica::CheckLeaderEpoch(leadership.epoch, epoch);
 }

@@ -275,6 +275,11 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // Runs `work` on a worker if IsIncomplete, and leads when the log is
   // complete. A log that lacks the remote end first begins again there.
   void CompleteLog(LogSyncer::Work work, LogSyncer::Done done);
+  // Copies the batches from `from` on to set-aside. Call it in such work.
+  absl::Status KeepBatches(const log::PartitionLog& log, Offset from,
+                           const std::string& cause) const override {
+    return deps_.keep_batches(log, from, cause);
+  }
   // Whether retention keeps records of the store, and thus all later ones. Call
   // it periodically.
   bool KeepsRemoteRecords() const;
@@ -363,10 +368,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
     return now_->leadership.causes;
   }
   Offset ExpiredEnd(Offset wanted) const override;
-  absl::Status KeepBatches(const log::PartitionLog& log, Offset from,
-                           const std::string& cause) const override {
-    return deps_.keep_batches(log, from, cause);
-  }
+  bool AwaitsBackfill() const override;
   absl::Status ContinueFromSetAside(log::PartitionLog* log) const override {
     return deps_.continue_log(log);
   }

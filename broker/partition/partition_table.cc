@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/partition/affected_partitions.h"
 #include "metadata/config/effective.h"
+#include "metadata/config/tiering.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/internal_topics.h"
@@ -62,7 +63,9 @@ internal::v1::LogReport LeaderReport(const Partition& partition,
 }
 
 RemoteRange RemoteRangeOf(const image::ClusterImage& image,
-                          const TopicPartition& key, Offset trimmed) {
+                          const TopicPartition& key,
+                          const image::PartitionState& state) {
+  const Offset trimmed = state.log_start;
   const image::RemotePartition& remote = image.RemoteOf(key);
   RemoteRange range{std::max(Offset(remote.start()), trimmed),
                     Offset(remote.end()), LeaderEpoch(remote.last_epoch()),
@@ -71,6 +74,16 @@ RemoteRange RemoteRangeOf(const image::ClusterImage& image,
   if (!image.remote_store().source().empty() &&
       remote.restored_end() > trimmed.value())
     range.restored_end = Offset(remote.restored_end());
+  // Each complete point after the loss has the log of a new leader.
+  const image::RemoteStore& store = image.remote_store();
+  if (state.loss.epoch > LeaderEpoch(0) && !store.point().empty() &&
+      store.source().empty() && !store.read_only() &&
+      (state.loss.epoch == state.leader_epoch ||
+       state.loss.time_ms > store.complete_ms()) &&
+      config::IsTiered(image, *image.FindTopic(key.topic))) {
+    range.loss_epoch = state.loss.epoch;
+    range.leader_epoch = state.leader_epoch;
+  }
   return range;
 }
 
@@ -376,7 +389,7 @@ void PartitionTable::Update(const image::ClusterImage& image,
       }
       Leadership leadership =
           LeadershipOf(image, *state, known->settings.min_insync_replicas);
-      leadership.remote = RemoteRangeOf(image, key, state->log_start);
+      leadership.remote = RemoteRangeOf(image, key, *state);
       Adopt(key, topic.name, leadership, known->settings, round);
       break;
     }

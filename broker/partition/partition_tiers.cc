@@ -78,6 +78,13 @@ Offset Partition::RemoteExpiredEnd(
   return remote::ExpiredEnd(*manifest, first_page, kept, later_bytes);
 }
 
+bool Partition::AwaitsBackfill() const {
+  const Leadership& leadership = now_->leadership;
+  return !leadership.in_sync_here && leadership.remote.HasRecords() &&
+         now_->log->facts().log_start >
+             std::max(leadership.remote.start, tier_.accepted_start());
+}
+
 bool Partition::KeepsRemoteRecords() const {
   const RemoteRange& remote = now_->leadership.remote;
   if (!remote.HasRecords()) return false;

@@ -51,6 +51,10 @@ struct RemoteRange {
   int64_t size_bytes = 0;
   // After a restore, a log must reach this offset before it leads.
   Offset restored_end{0};
+  // The election of this epoch may have lost records that the newest point has.
+  // Both epochs are absent otherwise.
+  LeaderEpoch loss_epoch = kNoLeaderEpoch;
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;
 };
 
 // Returns the offset from which `log` may have records that the store lacks.
@@ -102,6 +106,21 @@ class RemoteTier {
   bool evicts() const { return evicts_; }
   void set_evicts(bool evicts) { evicts_ = evicts; }
   RestartPermit& restart_permit() { return restart_permit_; }
+  // A replica that has omitted records joins the in-sync replicas only if its
+  // log begins here or earlier.
+  Offset accepted_start() const { return Offset(accepted_start_.load()); }
+  // Returns whether the value has changed.
+  bool AcceptStart(Offset start) {
+    return accepted_start_.exchange(start.value()) != start.value();
+  }
+  // Whether a new leader must look for lost records in the backup first. It
+  // does so once in each epoch, until its log has newer records.
+  bool AwaitsBackup(const RemoteRange& remote,
+                    const log::PartitionLog& log) const {
+    return log.facts().last_epoch < remote.loss_epoch &&
+           backup_epoch_ != remote.leader_epoch.value();
+  }
+  void NoteBackupUsed(LeaderEpoch epoch) { backup_epoch_ = epoch.value(); }
   // While a point is being written, compaction must not use later records (O6).
   Offset compaction_limit() const { return Offset(compaction_limit_.load()); }
   void LimitCompaction(Offset end = Offset(INT64_MAX)) {
@@ -133,6 +152,8 @@ class RemoteTier {
 
   std::atomic<bool> evicts_ = false;
   std::atomic<int64_t> compaction_limit_ = INT64_MAX;
+  std::atomic<int64_t> accepted_start_ = 0;
+  std::atomic<int32_t> backup_epoch_ = kNoLeaderEpoch.value();
   RestartPermit restart_permit_;
 
   // It is taken before the lock of the partition's readers.

@@ -26,8 +26,6 @@ absl::Status PrepareEviction(Partition& partition, const Eviction& eviction,
       env::RunOnWorker(partition.loop(), workers, kEvictionRetry,
                        std::move(remove));
     const log::PartitionLog::Facts facts = log->facts();
-    Tighten(eviction.local_ms, &settings.retention_ms);
-    Tighten(eviction.local_bytes, &settings.retention_bytes);
     if (eviction.early_bytes.has_value()) {
       Tighten(facts.segments > 3 ? facts.size_bytes / 2 : 0,
               &settings.retention_bytes);
@@ -55,7 +53,8 @@ absl::Status PrepareEviction(Partition& partition, const Eviction& eviction,
     CHECK(limit <= remote.end) << "O1: only uploaded records are evicted";
     log::KeptRange nothing;
     nothing.bytes_max = 0;
-    const log::KeptRange kept = KeptBy(settings, eviction.now_ms);
+    const log::KeptRange kept = KeptLocally(
+        settings, eviction.local_ms, eviction.local_bytes, eviction.now_ms);
     if (eviction.checked_end < limit) {
       const Offset closed = log->cleaning().PlanStart(nothing);
       const Offset due =
@@ -76,13 +75,14 @@ absl::Status PrepareEviction(Partition& partition, const Eviction& eviction,
   });
 }
 
-absl::Status ApplyEviction(Partition& partition) {
+absl::Status ApplyEviction(Partition& partition, const Eviction& eviction) {
   return partition.RunOnReplica([&](const PartitionSettings&, Offset,
                                     log::PartitionLog* log) -> absl::Status {
     const Offset before = log->facts().log_start;
     RETURN_IF_ERROR(log->cleaning().ApplyPreparedStart());
     const Offset start = log->facts().log_start;
     if (start == before) return absl::OkStatus();
+    eviction.on_evicted(start);
     partition.leader()->OnLogStartAdvanced();
     if (partition.follows()) partition.FollowLogStart();
     VLOG(1) << "Partition " << partition.key()
@@ -92,16 +92,24 @@ absl::Status ApplyEviction(Partition& partition) {
 }
 
 void EndEviction(const std::shared_ptr<Partition>& partition,
+                 const Eviction& eviction,
                  const std::function<void(absl::Status)>& done) {
-  const absl::Status status = ApplyEviction(*partition);
+  const absl::Status status = ApplyEviction(*partition, eviction);
   const bool lent =
       CodeOf(status) == ErrorCode::kBrokerNotAvailable && partition->Log().ok();
   if (!lent) return done(status);
   partition->loop()->After(kEvictionRetry,
-                           [=] { EndEviction(partition, done); });
+                           [=] { EndEviction(partition, eviction, done); });
 }
 
 }  // namespace
+
+log::KeptRange KeptLocally(PartitionSettings settings, int64_t local_ms,
+                           int64_t local_bytes, std::optional<int64_t> now_ms) {
+  Tighten(local_ms, &settings.retention_ms);
+  Tighten(local_bytes, &settings.retention_bytes);
+  return KeptBy(settings, now_ms);
+}
 
 void Evict(const std::shared_ptr<Partition>& partition,
            const Eviction& eviction, env::WorkerPool* workers,
@@ -110,14 +118,15 @@ void Evict(const std::shared_ptr<Partition>& partition,
   const absl::Status prepared =
       PrepareEviction(*partition, eviction, workers, &write);
   if (write == nullptr) return done(prepared);
-  env::RunOnWorker(partition->loop(), workers, kEvictionRetry,
-                   [partition, done, write = std::move(write)]() mutable {
-                     // The folder of a closed partition may belong to another
-                     // log.
-                     if (partition->Log().ok()) write();
-                     partition->loop()->PostAlways(
-                         [partition, done] { EndEviction(partition, done); });
-                   });
+  env::RunOnWorker(
+      partition->loop(), workers, kEvictionRetry,
+      [partition, eviction, done, write = std::move(write)]() mutable {
+        // The folder of a closed partition may belong to another
+        // log.
+        if (partition->Log().ok()) write();
+        partition->loop()->PostAlways(
+            [=] { EndEviction(partition, eviction, done); });
+      });
 }
 
 }  // namespace barnabas::broker

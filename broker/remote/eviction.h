@@ -34,7 +34,13 @@ struct Eviction {
   // them, `on_unchecked` gets their end.
   Offset checked_end{INT64_MAX};
   std::function<void(Offset)> on_unchecked = nullptr;
+  // It gets the new start of the log.
+  std::function<void(Offset)> on_evicted = [](Offset) {};
 };
+
+// Returns what both the topic's retention and the local one keep.
+log::KeptRange KeptLocally(PartitionSettings settings, int64_t local_ms,
+                           int64_t local_bytes, std::optional<int64_t> now_ms);
 
 // `workers` sync and remove the files. `done` runs on the same loop.
 void Evict(const std::shared_ptr<Partition>& partition,

@@ -9,30 +9,11 @@
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/replacement_batches.h"
-#include "storage/record/batch_reader.h"
 
 namespace barnabas::broker {
 namespace {
 
 constexpr char kRestoreProblem[] = "a log cannot be completed from the store";
-
-absl::Status AppendRestored(const archive::Cut& cut, std::string_view bytes,
-                            log::PartitionLog* log) {
-  for (record::BatchReader batches(bytes);;) {
-    ASSIGN_OR_RETURN(const auto batch, batches.Next());
-    if (!batch.has_value()) return absl::OkStatus();
-    const log::PartitionLog::Facts facts = log->facts();
-    if (batch->header.NextOffset() <= facts.log_end) continue;
-    const Offset begin =
-        std::min(batch->header.base_offset, Offset(cut.start()));
-    const Offset floor(cut.chain().tombstone_floor());
-    if (facts.log_start == facts.log_end && cut.remote().end() <= cut.start() &&
-        (begin != facts.log_end || floor > facts.tombstone_floor))
-      RETURN_IF_ERROR(log->Restart(begin, floor));
-    RETURN_IF_ERROR(log->AppendAsFollower(
-        {.header = batch->header, .slices = {&batch->bytes, 1}}));
-  }
-}
 
 // Compaction has removed the last records, or the point lacks them. Their
 // offsets are not used again.
@@ -54,6 +35,7 @@ void LogRestore::Tick(
     const std::vector<std::shared_ptr<Partition>>& incomplete) {
   const std::string source = context_->image().remote_store().source();
   if (incomplete.empty() && running_.empty()) {
+    loss_.Reset();
     if (source.empty()) {
       cuts_.clear();
       source_ = nullptr;
@@ -87,6 +69,14 @@ void LogRestore::Continue(const std::shared_ptr<Partition>& partition) {
     return End(*partition, log.status());
   const RemoteRange remote = partition->remote();
   const Offset end = (*log)->facts().log_end;
+  if (remote.IsReachedBy(**log) &&
+      partition->tier().AwaitsBackup(remote, **log)) {
+    return loss_.Continue(
+        partition, [this, partition](absl::StatusOr<LogSyncer::Work> work) {
+          work.ok() ? Run(partition, *std::move(work))
+                    : End(*partition, work.status());
+        });
+  }
   if (!remote.IsReachedBy(**log) || end >= remote.restored_end)
     return Run(partition, [](log::PartitionLog*) { return absl::OkStatus(); });
   if (!cuts_.contains(partition->key()))

@@ -3,7 +3,8 @@
 // After a restore, it appends the pieces of the source point. It continues at
 // the log end, so any replica can take over. It gives up a damaged piece and
 // all later ones, and reports that loss. After a loss of the replicas, the log
-// only begins again at the remote end. It runs on the loop of the context.
+// begins again at the remote end, and LossRecovery continues it. It runs on the
+// loop of the context.
 #ifndef BARNABAS_BROKER_REMOTE_LOG_RESTORE_H_
 #define BARNABAS_BROKER_REMOTE_LOG_RESTORE_H_
 
@@ -11,6 +12,7 @@
 #include <memory>
 #include <set>
 
+#include "broker/remote/loss_recovery.h"
 #include "broker/remote/remote_context.h"
 
 namespace barnabas::broker {
@@ -45,6 +47,7 @@ class LogRestore {
   RemoteContext* const context_;
   const std::function<void()> on_free_;
 
+  LossRecovery loss_{context_};
   bool loading_ = false;
   std::shared_ptr<const archive::Point> source_;
   std::map<TopicPartition, const archive::Cut*> cuts_;

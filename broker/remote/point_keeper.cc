@@ -242,8 +242,12 @@ void PointKeeper::PlanPieces(const image::PartitionState& state,
                              Cut* cut) {
   // Damaged pieces stay until they are replaced, because their bundle may
   // return.
+  const int32_t loss = state.loss.epoch.value();
+  // After a loss, the new leader completes its log from them.
+  const bool awaited = cut->coverage() == Cut::COVERAGE_PARTIAL &&
+                       cut->remote().last_epoch() < loss;
   if (previous != nullptr &&
-      state.loss.epoch.value() <= previous->chain().leader_epoch())
+      (awaited || loss <= previous->chain().leader_epoch()))
     archive::CarryPieces(*previous, cut);
   if (cut->coverage() != Cut::COVERAGE_COMPLETE) return;
   const internal::v1::PieceChain& chain = cut->chain();

@@ -20,9 +20,49 @@ constexpr int kMissingNamesMax = 100;
 // DescribeRemote waits no longer for the store.
 constexpr absl::Duration kPointsPatience = absl::Seconds(1);
 
+// The answers of the brokers to `wants_backfills`.
+using Backfills = std::map<BrokerId, RemoteAnswer>;
+
+void AskForBackfills(RemoteContext* context,
+                     const std::function<void(const Backfills&)>& done) {
+  const auto answers = std::make_shared<Backfills>();
+  const auto all = std::make_shared<env::Countdown>([=] { done(*answers); });
+  RemoteCall call;
+  call.mutable_cut();
+  call.set_wants_backfills(true);
+  const image::ClusterImage image = context->image();
+  if (!HasObjects(image)) return all->Arrive();
+  for (const BrokerId broker : UnfencedBrokers(image)) {
+    all->Expect();
+    // Health reports a broker that does not answer.
+    context->CallWithin(broker, call, kPointsPatience,
+                        [=](const absl::StatusOr<RemoteAnswer>& answer) {
+                          if (answer.ok()) (*answers)[broker] = *answer;
+                          all->Arrive();
+                        });
+  }
+  all->Arrive();
+}
+
+// Returns nullopt if a broker with a replica has not answered.
+std::optional<int64_t> SumOfBackfills(const image::TopicState& topic,
+                                      const Backfills& backfills) {
+  for (const image::PartitionState& partition : topic.partitions) {
+    for (const BrokerId broker : partition.replicas) {
+      if (!backfills.contains(broker)) return std::nullopt;
+    }
+  }
+  int64_t sum = 0;
+  for (const auto& [broker, answer] : backfills) {
+    const auto found = answer.backfill_bytes().find(topic.id.ToString());
+    if (found != answer.backfill_bytes().end()) sum += found->second;
+  }
+  return sum;
+}
+
 v1::DescribeRemoteResponse DescribeStore(
     RemoteContext& context, const image::ClusterImage& image,
-    const TopicBackups::PointsByTopic& points) {
+    const Backfills& backfills, const TopicBackups::PointsByTopic& points) {
   v1::DescribeRemoteResponse response;
   response.set_url(context.url);
   response.set_read_only(image.remote_store().read_only());
@@ -50,6 +90,9 @@ v1::DescribeRemoteResponse DescribeStore(
       entry.set_size_bytes(
           entry.size_bytes() +
           image.RemoteOf({topic.id, PartitionIndex(i)}).size_bytes());
+    const std::optional<int64_t> remaining =
+        entry.size_bytes() == 0 ? 0 : SumOfBackfills(topic, backfills);
+    if (remaining.has_value()) entry.set_backfill_bytes(*remaining);
     if (points != nullptr && points->contains(topic.id) &&
         !damaged.contains(topic.id.ToString()))
       *entry.mutable_point() = points->at(topic.id);
@@ -145,8 +188,10 @@ void RemoteAdmin::Describe(const Done<v1::DescribeRemoteResponse>& done) {
     const image::ClusterImage image = context_->image();
     const auto waits = std::make_shared<bool>(true);
     const auto answer = [=, this](const TopicBackups::PointsByTopic& points) {
-      if (std::exchange(*waits, false))
-        done(DescribeStore(*context_, image, points));
+      if (!std::exchange(*waits, false)) return;
+      AskForBackfills(context_, [=, this](const Backfills& backfills) {
+        done(DescribeStore(*context_, image, backfills, points));
+      });
     };
     const auto newest = NewestPointOf(image);
     if (!newest.has_value())

@@ -62,7 +62,13 @@ void RemoteAgent::ReadMetadata() {
   });
   has_tiered_topics_ = !topics_.empty();
   for (const TopicPartition& key : image.PartitionsOn(context_.self)) {
-    if (topics_[key.topic].enabled || image.RemoteOf(key).version() > 0)
+    const image::RemotePartition& remote = image.RemoteOf(key);
+    // The local retention still applies while tiering ends.
+    if (!topics_.contains(key.topic) && remote.version() > 0)
+      topics_[key.topic] =
+          config::TieringOf(image, *image.FindTopic(key.topic));
+    if (topics_.contains(key.topic) &&
+        (topics_.at(key.topic).enabled || remote.version() > 0))
       hosted_.insert(key);
   }
   std::erase_if(replicas_, [&](const auto& each) {
@@ -282,14 +288,24 @@ void RemoteAgent::Answer(const RemoteCall& call, const RemoteReply& reply) {
     proof_.Serve(call, &answer);
     return reply(answer);
   }
+  if (call.wants_backfills()) {
+    RemoteAnswer answer;
+    for (const auto& [key, replica] : replicas_) {
+      if (const int64_t bytes = replica->backfill().remaining_bytes())
+        (*answer.mutable_backfill_bytes())[key.topic.ToString()] += bytes;
+    }
+    return reply(answer);
+  }
   if (call.has_cut()) return cuts_.Serve(call.cut(), reply);
   if (call.has_bundle()) return cuts_.Serve(call.bundle(), reply);
   if (call.has_sweep()) return sweep_.Serve(call.sweep(), reply);
   ReadMetadata();
   TieredReplica* const replica =
       Find(TopicPartition::Parse(call.partition()).value_or(TopicPartition()));
-  replica == nullptr ? reply(NotYet("it has no such tiered replica"))
-                     : replica->Serve(call, reply);
+  replica == nullptr
+      ? reply(NotYet("it has no such tiered replica"))
+      : replica->Serve(call, topics_.at(replica->partition()->key().topic),
+                       reply);
 }
 
 }  // namespace barnabas::broker

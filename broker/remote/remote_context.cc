@@ -69,6 +69,14 @@ absl::Duration TransferTimeout(int64_t bytes) {
   return absl::Seconds(20 + bytes / kSlowBytesPerSecond);
 }
 
+void ByteRate::Charge(int64_t bytes, int64_t rate, absl::Duration now) {
+  const absl::Duration owed =
+      std::max(Delay(now), absl::ZeroDuration()) * std::exchange(rate_, rate) +
+      absl::Seconds(bytes);
+  paid_ = rate <= 0 ? absl::ZeroDuration()
+                    : now + absl::Trunc(owed / rate, absl::Microseconds(1));
+}
+
 void RemoteContext::RunOnWorker(env::Task work) const {
   env::RunOnWorker(loop.get(), workers, absl::Milliseconds(20),
                    std::move(work));
@@ -151,15 +159,10 @@ void RemoteContext::Await(std::function<bool()> condition,
 }
 
 void RemoteContext::ChargeUpload(int64_t bytes) {
-  const int64_t rate = config::BrokerConfigOf(image(), self)
-                           .remote_upload_max_bytes_per_second();
-  // A changed rate also applies to the bytes that still delay the uploads.
-  const absl::Duration owed = std::max(UploadDelay(), absl::ZeroDuration()) *
-                                  std::exchange(upload_rate_, rate) +
-                              absl::Seconds(bytes);
-  uploads_paid_ = rate <= 0
-                      ? absl::ZeroDuration()
-                      : Now() + absl::Trunc(owed / rate, absl::Microseconds(1));
+  upload_rate_.Charge(bytes,
+                      config::BrokerConfigOf(image(), self)
+                          .remote_upload_max_bytes_per_second(),
+                      Now());
 }
 
 bool RemoteContext::PostponeUpload(env::Task again) const {

@@ -82,6 +82,19 @@ absl::Status SilentStore();
 // Returns the time within which even a slow link transfers `bytes`.
 absl::Duration TransferTimeout(int64_t bytes);
 
+// Spreads transfers over time. A rate that is not positive is no limit.
+class ByteRate {
+ public:
+  // A changed rate also applies to the bytes that still cause a delay.
+  void Charge(int64_t bytes, int64_t rate, absl::Duration now);
+  absl::Duration Delay(absl::Duration now) const { return paid_ - now; }
+
+ private:
+  // The earliest time at which `rate_` permits the next transfer.
+  absl::Duration paid_;
+  int64_t rate_ = 0;
+};
+
 class RemoteContext : public RemoteDeps {
  public:
   // A problem is reported when it has lasted so long.
@@ -114,6 +127,8 @@ class RemoteContext : public RemoteDeps {
   // Returns true if the checks have failed for kPatience, so that other brokers
   // should take over the work with the store.
   bool LacksStore() const { return Now() >= failing_since_ + kPatience; }
+  // It is infinite while the last check has succeeded.
+  absl::Duration failing_since() const { return failing_since_; }
   // The time between two checks of the store.
   absl::Duration CheckInterval() const;
   bool MayWrite() const {
@@ -143,7 +158,7 @@ class RemoteContext : public RemoteDeps {
 
   // For remote.upload.max.bytes.per.second.
   void ChargeUpload(int64_t bytes);
-  absl::Duration UploadDelay() const { return uploads_paid_ - Now(); }
+  absl::Duration UploadDelay() const { return upload_rate_.Delay(Now()); }
   // Returns false if an upload may begin now. Otherwise it calls `again` within
   // a second.
   bool PostponeUpload(env::Task again) const;
@@ -174,9 +189,7 @@ class RemoteContext : public RemoteDeps {
   remote::Uploads uploads_{{store, chunk_workers, &loop->clock(), sizes}};
   absl::Status access_ = NotYet("the broker has not reached the store yet");
   absl::Duration failing_since_ = absl::InfiniteDuration();
-  // The earliest time at which `upload_rate_` permits the next upload.
-  absl::Duration uploads_paid_;
-  int64_t upload_rate_ = 0;
+  ByteRate upload_rate_;
 
   absl::Mutex mutex_;
   std::map<std::string, Problem> problems_ ABSL_GUARDED_BY(mutex_);

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/partition/batch_verification.h"
+#include "metadata/config/effective.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 
@@ -36,9 +37,14 @@ void ReplicaContext::Note(const char* work, const absl::Status& status) {
 void ReplicaContext::Stop() {
   for (const char* work :
        {"upload", "retention", "eviction", "check before the eviction",
-        "end of tiering", "copy"})
+        "end of tiering", "copy", "backfill"})
     Note(work, absl::OkStatus());
   stopped_ = true;
+}
+
+bool ReplicaContext::IsBelowMinimum(const image::PartitionState& state) const {
+  return std::ssize(state.isr) <
+         config::MinInSync(partition_->settings().min_insync_replicas, state);
 }
 
 RemoteCall ReplicaContext::CallFor(LeaderEpoch epoch) const {

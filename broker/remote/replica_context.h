@@ -43,10 +43,13 @@ class ReplicaContext {
   ManifestCopy& copy() { return *copy_; }
 
   // Sets or, with OK, removes the problem of "upload", "retention", "eviction",
-  // "check before the eviction", "end of tiering" or "copy".
+  // "check before the eviction", "end of tiering", "copy" or "backfill".
   void Note(const char* work, const absl::Status& status);
   // Removes the problems of the replica, and ignores later ones.
   void Stop();
+  bool stopped() const { return stopped_; }
+  // Whether producers with acks=all wait for another in-sync replica.
+  bool IsBelowMinimum(const image::PartitionState& state) const;
 
   RemoteCall CallFor(LeaderEpoch epoch) const;
   internal::v1::PartitionProposal ProposalFor(int32_t epoch) const;

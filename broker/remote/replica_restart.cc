@@ -4,7 +4,6 @@
 #include <set>
 #include <string>
 
-#include "metadata/config/effective.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/file_names.h"
@@ -72,10 +71,8 @@ void ReplicaRestart::Tick(const image::ClusterImage& image) {
       WithContext(unreadable_, "this broker cannot read the evicted records"));
   const image::PartitionState& state = *image.FindPartition(key);
   // Below the minimum, producers would wait for the store too (O7).
-  const bool below_minimum =
-      std::ssize(state.isr) <
-      config::MinInSync(partition_->settings().min_insync_replicas, state);
-  if (MustReadStore(state, context_->self) && !below_minimum) return;
+  if (MustReadStore(state, context_->self) && !replica_->IsBelowMinimum(state))
+    return;
   if (state.HasLeader() && ask_.TryBegin()) AskLeader(state, *request);
 }
 

@@ -3,6 +3,7 @@
 #include <glog/logging.h>
 
 #include <algorithm>
+#include <map>
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
@@ -25,11 +26,43 @@ absl::Status CheckNoTransactionHolds(Partition& partition) {
                    "barnabas txn abort ID");
 }
 
+using PositionAnswers = std::map<BrokerId, RemoteAnswer>;
+
+// Returns the offset from which all replicas have the records of the store.
+absl::StatusOr<int64_t> FindCommonStart(const PositionAnswers& answers,
+                                        Offset remote_end) {
+  const auto start_of = [remote_end](const RemoteAnswer& answer) {
+    return std::min(answer.local_start(), remote_end.value());
+  };
+  int64_t lowest = INT64_MAX;
+  for (const auto& [broker, answer] : answers)
+    lowest = std::min(lowest, start_of(answer));
+  int64_t highest = 0;
+  for (const auto& [broker, answer] : answers) {
+    if (answer.evicts()) return NotYet("a replica still evicts");
+    if (answer.backfills() ||
+        (answer.has_backfills() && start_of(answer) > lowest)) {
+      return MakeError(
+          ErrorCode::kVersionMismatch,
+          absl::StrCat("broker ", broker.value(),
+                       " still copies records back to its disk"),
+          "wait, and check that its disk has space; to give these records up, "
+          "trim the topic");
+    }
+    highest = std::max(highest, start_of(answer));
+  }
+  return highest;
+}
+
 }  // namespace
 
 void ReplicaRetention::Tick(const image::ClusterImage& image,
                             const config::Tiering& tiering, Offset needed) {
   const image::PartitionState& state = *image.FindPartition(partition_->key());
+  const PartitionSettings settings = partition_->settings();
+  const std::array limits = {tiering.local_ms, tiering.local_bytes,
+                             settings.retention_ms, settings.retention_bytes};
+  if (std::exchange(limits_, limits) != limits) evicted_end_ = Offset(0);
   if (eviction_.TryBegin()) BeginEviction(state, tiering, needed);
   if (expiry_.TryBegin()) BeginExpiry(state);
   const bool removes = !tiering.enabled && state.leader == context_->self &&
@@ -55,7 +88,8 @@ void ReplicaRetention::BeginEviction(const image::PartitionState& state,
   const bool evicts = tiering.HasLocalRetention() && permitted.ok();
   partition_->tier().set_evicts(evicts);
   const Offset saved_end(context_->saved().RemoteOf(partition_->key()).end());
-  Eviction eviction{std::min(needed, saved_end)};
+  // While tiering ends, the logs must come to begin at the same offset.
+  Eviction eviction{tiering.enabled ? std::min(needed, saved_end) : Offset(0)};
   if (context_->clock->MayDeleteByAge()) eviction.now_ms = context_->WallMs();
   // A store that does not answer may also have lost the records.
   if (evicts && context_->MayWrite()) {
@@ -80,6 +114,12 @@ void ReplicaRetention::BeginEviction(const image::PartitionState& state,
     if (disk.full) permitted = CheckNoTransactionHolds(*partition_);
     if (eviction.early_bytes.has_value()) AskForUpload(state);
     permitted.Update(ProtectLastCopy(&eviction));
+  }
+  if (!eviction.early_bytes.has_value()) {
+    eviction.on_evicted = context_->On(
+        [this, self = shared_from_this(), limits = limits_](Offset end) {
+          if (limits == limits_) evicted_end_ = end;
+        });
   }
   const auto done = context_->On([this, self = shared_from_this(), permitted,
                                   early = eviction.early_bytes.has_value()](
@@ -183,26 +223,29 @@ void ReplicaRetention::ConfirmExpiry(const RemoteCall& call,
 
 void ReplicaRetention::BeginRemoval(const image::PartitionState& state) {
   const auto self = shared_from_this();
-  const auto evicted = std::make_shared<int64_t>(0);
-  const auto ask = [this, self, state, evicted](size_t i,
+  const auto answers = std::make_shared<PositionAnswers>();
+  const auto ask = [this, self, state, answers](size_t i,
                                                 const archive::Done& done) {
     RemoteCall call = replica_->CallFor(state.leader_epoch);
     call.set_positions(true);
-    context_->Call(state.isr[i], call, 0,
+    context_->Call(state.replicas[i], call, 0,
                    [=](const absl::StatusOr<RemoteAnswer>& answer) {
-                     if (answer.ok() && answer->evicts())
-                       return done(NotYet("a replica still evicts"));
-                     if (answer.ok())
-                       *evicted = std::max(*evicted, answer->local_start());
+                     if (answer.ok()) (*answers)[state.replicas[i]] = *answer;
                      done(answer.status());
                    });
   };
-  env::RunSteps(
-      state.isr.size(), state.isr.size(), ask,
-      [self, evicted, epoch = state.leader_epoch](const absl::Status& status) {
-        status.ok() ? self->ProposeRemoval(epoch, *evicted)
-                    : self->EndRemoval(status);
-      });
+  // Without records in the store, no log has omitted any.
+  const RemoteRange remote = partition_->remote();
+  if (!remote.HasRecords()) return ProposeRemoval(state.leader_epoch, 0);
+  // A replica that is away may have records that the others lack, or may lack
+  // records that only the store could still give it.
+  env::RunSteps(state.replicas.size(), state.replicas.size(), ask,
+                [=](const absl::Status& status) {
+                  if (!status.ok()) return self->EndRemoval(status);
+                  const auto start = FindCommonStart(*answers, remote.end);
+                  start.ok() ? self->ProposeRemoval(state.leader_epoch, *start)
+                             : self->EndRemoval(start.status());
+                });
 }
 
 void ReplicaRetention::ProposeRemoval(LeaderEpoch epoch, int64_t evicted_end) {

@@ -11,6 +11,7 @@
 #ifndef BARNABAS_BROKER_REMOTE_REPLICA_RETENTION_H_
 #define BARNABAS_BROKER_REMOTE_REPLICA_RETENTION_H_
 
+#include <array>
 #include <memory>
 #include <utility>
 
@@ -35,6 +36,8 @@ class ReplicaRetention : public std::enable_shared_from_this<ReplicaRetention> {
   // `needed` on.
   void Tick(const image::ClusterImage& image, const config::Tiering& tiering,
             Offset needed);
+  // The present retention has evicted the records below this offset.
+  Offset evicted_end() const { return evicted_end_; }
   // Answers an `expire` call. It trims only what has also expired here.
   void ConfirmExpiry(const RemoteCall& call, const archive::Done& done);
 
@@ -51,7 +54,7 @@ class ReplicaRetention : public std::enable_shared_from_this<ReplicaRetention> {
   // that until they are in the store.
   void AskForUpload(const image::PartitionState& state);
   void BeginExpiry(const image::PartitionState& state);
-  // Finds out what the in-sync replicas have evicted.
+  // Waits until all replicas have copied back what they can.
   void BeginRemoval(const image::PartitionState& state);
   // Trims the records below `evicted_end`, or else removes the manifest.
   void ProposeRemoval(LeaderEpoch epoch, int64_t evicted_end);
@@ -66,6 +69,9 @@ class ReplicaRetention : public std::enable_shared_from_this<ReplicaRetention> {
   WorkSchedule request_ = MakeSchedule();
   WorkSchedule expiry_ = MakeSchedule();
   WorkSchedule removal_ = MakeSchedule();
+  // The local limits and those of the topic, for which `evicted_end_` holds.
+  std::array<int64_t, 4> limits_ = {};
+  Offset evicted_end_{0};
   // Where the closed segments ended at the last AskForUpload.
   Offset sealed_end_{0};
   // The store had the records below `marked_end_` at the time `marked_at_`.

@@ -7,6 +7,7 @@
 #include "broker/remote/chunk_uploader.h"
 #include "broker/remote/chunk_witness.h"
 #include "broker/remote/eviction_check.h"
+#include "broker/remote/local_history.h"
 #include "broker/remote/object_repair.h"
 #include "broker/remote/replica_restart.h"
 #include "broker/remote/replica_retention.h"
@@ -26,7 +27,9 @@ TieredReplica::TieredReplica(RemoteContext* context, Slots* slots,
       witness_(std::make_shared<ChunkWitness>(replica_, &slots->checks)),
       recheck_(std::make_shared<EvictionCheck>(replica_, &slots->rechecks)),
       retention_(std::make_shared<ReplicaRetention>(replica_, recheck_)),
-      restart_(std::make_shared<ReplicaRestart>(replica_)) {}
+      restart_(std::make_shared<ReplicaRestart>(replica_)),
+      backfill_(std::make_shared<LogBackfill>(replica_, &slots->backfills,
+                                              slots->on_free)) {}
 
 void TieredReplica::Stop() {
   partition()->tier().set_evicts(false);
@@ -43,10 +46,13 @@ void TieredReplica::Tick(const image::ClusterImage& image,
   recheck_->Tick();
   retention_->Tick(image, tiering, needed);
   restart_->Tick(image);
+  backfill_->Tick(image, tiering, retention_->evicted_end());
   uploader_->Tick(image, tiering);
 }
 
-void TieredReplica::Serve(const RemoteCall& call, const RemoteReply& reply) {
+void TieredReplica::Serve(const RemoteCall& call,
+                          const config::Tiering& tiering,
+                          const RemoteReply& reply) {
   if (call.has_manifest()) {
     RemoteAnswer answer;
     if (const auto manifest = replica_->copy().Find(call.manifest()))
@@ -59,7 +65,14 @@ void TieredReplica::Serve(const RemoteCall& call, const RemoteReply& reply) {
   if (!now.ok()) return reply(now.status());
   if (call.has_beginning())
     return restart_->Serve(call.beginning(), *now, reply);
-  if (call.has_positions()) return ServePositions(call, *now, reply);
+  if (call.has_history()) {
+    return context_->RunOnWorker([partition = partition(), call,
+                                  bytes = context_->sizes.block_bytes,
+                                  end = context_->On(reply)] {
+      end(ReadLocalHistory(*partition, call.history(), bytes));
+    });
+  }
+  if (call.has_positions()) return ServePositions(call, *now, tiering, reply);
   const archive::Done done = [reply](const absl::Status& status) {
     status.ok() ? reply(RemoteAnswer()) : reply(status);
   };
@@ -70,10 +83,12 @@ void TieredReplica::Serve(const RemoteCall& call, const RemoteReply& reply) {
 
 void TieredReplica::ServePositions(const RemoteCall& call,
                                    const Partition::Positions& now,
+                                   const config::Tiering& tiering,
                                    const RemoteReply& reply) {
   uploader_->OnUrgent(std::min(Offset(call.urgent_end()), now.stable_end));
   RemoteAnswer answer;
   answer.set_evicts(partition()->tier().evicts());
+  answer.set_backfills(!backfill_->MayLeaveStore(tiering));
   answer.set_stable_end(now.stable_end.value());
   answer.set_local_start(now.local_start.value());
   if (call.has_recheck()) {

@@ -220,7 +220,8 @@ void LeaderFeed::OnPosition(const internal::v1::ReplicaPosition& position) {
       .probe = position.probe(),
       .checked_start = Offset(position.checked_start()),
       .disk_full = position.disk_full(),
-      .unread = position.unread()};
+      .unread = position.unread(),
+      .backfills = position.backfills()};
   const std::shared_ptr<Partition> partition = found->second.partition;
   env::TaskGroup::RunOrPost(
       partition->loop(),

@@ -361,6 +361,7 @@ void LeaderLinks::Link::Report(uint32_t id, const replica::ReplicaEnds& ends,
   position.set_probe(ends.probe);
   position.set_disk_full(ends.disk_full);
   position.set_unread(ends.unread);
+  position.set_backfills(ends.backfills);
   position.set_checked_start(ends.checked_start.value());
   if (!error.ok()) *position.mutable_error() = ToProto(error);
   FlushWithGroup();

@@ -180,6 +180,10 @@ v1::TopicSummary Summarize(const image::ClusterImage& image,
   summary.set_under_replicated(under_replicated);
   summary.set_unavailable(unavailable);
   summary.set_internal(topic.IsInternal());
+  int64_t remote_bytes = 0;
+  for (int32_t i = 0; i < summary.partitions(); ++i)
+    remote_bytes += image.RemoteOf({topic.id, PartitionIndex(i)}).size_bytes();
+  if (remote_bytes > 0) summary.set_remote_bytes(remote_bytes);
   return summary;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <tuple>
 
 #include "storage/record/byte_order.h"
 #include "storage/record/crc32c.h"
@@ -63,14 +64,39 @@ AbortedBatches::AbortedBatches(AbortedList aborted)
 }
 
 bool AbortedBatches::Contains(const record::BatchHeader& header) const {
-  if (!header.InTransaction() || header.IsControl()) return false;
-  const std::pair batch(header.producer_id, header.base_offset);
+  return header.InTransaction() && !header.IsControl() &&
+         Contains(header.producer_id, header.base_offset);
+}
+
+bool AbortedBatches::Contains(ProducerId producer, Offset offset) const {
+  const std::pair batch(producer, offset);
   const auto next = std::partition_point(
       aborted_.begin(), aborted_.end(), [&](const AbortedTransaction& each) {
         return std::pair(each.producer, each.marker) < batch;
       });
-  return next != aborted_.end() && next->producer == header.producer_id &&
-         next->first <= header.base_offset;
+  return next != aborted_.end() && next->producer == producer &&
+         next->first <= offset;
+}
+
+AbortedList MergeAborted(AbortedList own, const AbortedList& earlier) {
+  own.insert(own.end(), earlier.begin(), earlier.end());
+  std::sort(own.begin(), own.end(), [](const auto& a, const auto& b) {
+    return std::tie(a.marker, a.producer, a.first) <
+           std::tie(b.marker, b.producer, b.first);
+  });
+  AbortedList merged;
+  for (const AbortedTransaction& each : own) {
+    if (merged.empty() || merged.back().marker != each.marker ||
+        merged.back().producer != each.producer)
+      merged.push_back(each);
+    merged.back().stable = std::min(merged.back().stable, each.stable);
+  }
+  Offset lowest(INT64_MAX);
+  for (auto each = merged.rbegin(); each != merged.rend(); ++each) {
+    each->stable = std::min(each->stable, lowest);
+    lowest = std::min(lowest, each->first);
+  }
+  return merged;
 }
 
 std::string EncodeAborted(const AbortedFile& file) {

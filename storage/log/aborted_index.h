@@ -69,6 +69,10 @@ class AbortedIndex {
   std::atomic<bool> empty_;
 };
 
+// Adds the transactions of earlier records to those of a log. Of the entries
+// for one transaction, the lowest first offset counts.
+AbortedList MergeAborted(AbortedList own, const AbortedList& earlier);
+
 // Tells the batches of some aborted transactions from all others.
 class AbortedBatches {
  public:
@@ -76,6 +80,8 @@ class AbortedBatches {
 
   // False for markers.
   bool Contains(const record::BatchHeader& header) const;
+  // Whether `offset` lies within one of the transactions of `producer`.
+  bool Contains(ProducerId producer, Offset offset) const;
 
  private:
   // Ordered by producer and marker.

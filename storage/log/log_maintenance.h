@@ -1,5 +1,5 @@
-// LogMaintenance: compaction, repair, closing of segments, and removal of
-// deleted files.
+// LogMaintenance: compaction, repair, closing of segments, changes of the log
+// start, and removal of deleted files.
 //
 // This is the maintenance interface of a PartitionLog. A compaction consists of
 // many short runs on a worker thread, with a step on the log's writer after
@@ -42,6 +42,7 @@ namespace barnabas::log {
 class DamageScan;
 struct DamagedSpan;
 struct KeptRange;
+class LogPrefix;
 
 struct CompactionRequest {
   // Records at or above stay unchanged (the last stable offset).
@@ -133,6 +134,15 @@ class LogMaintenance {
   virtual absl::AnyInvocable<void()> PrepareStart(const KeptRange& kept,
                                                   Offset limit) = 0;
   virtual absl::Status ApplyPreparedStart() = 0;
+
+  // These two lower the log start to `begin`; call both on the writer. In
+  // between, the caller adds the earlier batches to the prefix. After a crash,
+  // the log has all of them or none. Prepend returns OVERLOADED if the log
+  // start has moved, or if the marker of an aborted transaction of the prefix
+  // is not below `committed`. After an error, abandon the prefix.
+  virtual absl::StatusOr<std::unique_ptr<LogPrefix>> StartPrefix(
+      Offset begin) = 0;
+  virtual absl::Status Prepend(const LogPrefix& prefix, Offset committed) = 0;
 
   // Returns a task, for any thread, that removes the files of segments deleted
   // file_delete_delay_ms ago, or null. Call on the writer.

@@ -220,6 +220,8 @@ absl::StatusOr<RestoredProducers> RestoreProducers(
   std::optional<AbortedFile> index;
   for (const Offset offset : newest_first) {
     restored.skipped_snapshots.push_back(offset);
+    // An interrupted Prepend has left it, without the batches after it.
+    if (!segments.empty() && offset < from) continue;
     const std::optional<ProducerSnapshot> snapshot =
         ReadUsableSnapshot(source, offset);
     if (!snapshot.has_value()) continue;

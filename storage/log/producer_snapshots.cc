@@ -1,15 +1,18 @@
 #include "storage/log/producer_snapshots.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "glog/logging.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/log/checkpoint_file.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/log_files.h"
 #include "storage/log/producer_restore.h"
+#include "storage/log/producer_snapshot_codec.h"
 
 namespace barnabas::log {
 namespace {
@@ -23,6 +26,23 @@ bool IsSegmentBase(const SegmentList& segments, Offset offset) {
                      [offset](const std::shared_ptr<Segment>& segment) {
                        return segment->base() == offset;
                      });
+}
+
+// Otherwise a replay would miss the beginning of the transaction.
+void MarkOpen(const AbortedTransaction& transaction,
+              std::vector<ProducerEntry>* entries) {
+  auto entry = std::find_if(entries->begin(), entries->end(),
+                            [&](const ProducerEntry& each) {
+                              return each.id == transaction.producer;
+                            });
+  if (entry == entries->end()) {
+    entry = entries->emplace(entry);
+    entry->id = transaction.producer;
+    entry->epoch = ProducerEpoch(0);
+  }
+  if (!entry->IsOpen() ||
+      entry->transaction_first_offset > transaction.first.value())
+    entry->transaction_first_offset = transaction.first.value();
 }
 
 }  // namespace
@@ -96,6 +116,45 @@ absl::AnyInvocable<absl::Status()> ProducerSnapshots::PrepareRemoval(
                  << "; free disk space, or run barnabas partition verify --all";
     return absl::OkStatus();
   };
+}
+
+absl::Status ProducerSnapshots::AdoptCleaned(Offset offset) {
+  const std::string path =
+      JoinPath(directory_, FileName(offset, kSnapshotSuffix));
+  RETURN_IF_ERROR(files_->Rename(path + std::string(kCleanedSuffix), path));
+  const auto place = std::lower_bound(offsets_.begin(), offsets_.end(), offset);
+  if (place == offsets_.end() || *place != offset)
+    offsets_.insert(place, offset);
+  return absl::OkStatus();
+}
+
+absl::Status ProducerSnapshots::Amend(const AbortedList& aborted,
+                                      std::optional<Offset> first_abort) {
+  std::map<Offset, AbortedList> open;
+  for (const AbortedTransaction& each : aborted) {
+    for (auto offset =
+             std::upper_bound(offsets_.begin(), offsets_.end(), each.first);
+         offset != offsets_.end() && *offset <= each.marker; ++offset)
+      open[*offset].push_back(each);
+  }
+  for (const Offset offset : offsets_) {
+    if (!first_abort.has_value() && !open.contains(offset)) continue;
+    const std::string name = FileName(offset, kSnapshotSuffix);
+    ASSIGN_OR_RETURN(const auto bytes,
+                     ReadSmallFile(files_, JoinPath(directory_, name)));
+    auto snapshot = DecodeSnapshot(bytes.value_or(""));
+    // Recovery does not use such a snapshot in a log with aborts.
+    if (!snapshot.has_value() || !snapshot->offset.has_value()) continue;
+    for (const AbortedTransaction& each : open[offset])
+      MarkOpen(each, &snapshot->entries);
+    RETURN_IF_ERROR(ReplaceFile(
+        files_, directory_, name,
+        EncodeProducers(
+            snapshot->entries, snapshot->offset,
+            first_abort.has_value() ? first_abort : snapshot->first_abort,
+            snapshot->owner)));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status ProducerSnapshots::RemoveBelow(Offset offset) {

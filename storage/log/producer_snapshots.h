@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -53,6 +54,13 @@ class ProducerSnapshots {
                                                     Offset tombstone_floor,
                                                     int64_t now_ms,
                                                     SpareSpace* spare);
+
+  // Gives the `.cleaned` file of a snapshot its name.
+  absl::Status AdoptCleaned(Offset offset);
+  // Tells the snapshots, durably, about the aborted transactions of earlier
+  // records. With `first_abort`, all of them get that one.
+  absl::Status Amend(const AbortedList& aborted,
+                     std::optional<Offset> first_abort);
 
   // Remove the snapshots below or above `offset`.
   absl::Status RemoveBelow(Offset offset);

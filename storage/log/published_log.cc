@@ -122,6 +122,14 @@ void PublishedLog::SetTransactions(const ProducerWindow& window,
   has_unstable_ = !unstable_.empty();
 }
 
+void PublishedLog::SetAborted(AbortedList aborted,
+                              std::optional<Offset> first_abort) {
+  absl::MutexLock lock(&mutex_);
+  if (!aborted.empty()) facts_.aborts_end = aborted.back().marker.Next();
+  facts_.first_abort = first_abort;
+  aborted_ = std::make_shared<AbortedIndex>(std::move(aborted));
+}
+
 std::shared_ptr<const AbortedIndex> PublishedLog::aborted() const {
   absl::MutexLock lock(&mutex_);
   return aborted_;

@@ -66,6 +66,8 @@ class PublishedLog {
   void SetTransactions(const ProducerWindow& window,
                        const std::vector<OffsetRange>& closed,
                        AbortedList aborted) ABSL_LOCKS_EXCLUDED(mutex_);
+  void SetAborted(AbortedList aborted, std::optional<Offset> first_abort)
+      ABSL_LOCKS_EXCLUDED(mutex_);
   std::shared_ptr<const AbortedIndex> aborted() const
       ABSL_LOCKS_EXCLUDED(mutex_);
   PartitionLog::Stable StableEnd(Offset high_watermark) const

@@ -103,6 +103,11 @@ absl::Status RemoveCleaned(env::FileSystem* files, const std::string& directory,
   return Remove(files, directory, base, kCleanedSuffix);
 }
 
+absl::Status AdoptCleaned(env::FileSystem* files, const std::string& directory,
+                          Offset base) {
+  return Move(files, directory, base, kCleanedSuffix, "");
+}
+
 absl::Status SwapIn(env::FileSystem* files, const std::string& directory,
                     absl::Span<const Offset> replaced) {
   const Offset base = replaced.front();

@@ -37,6 +37,9 @@ absl::Status RemoveSetAside(env::FileSystem* files,
 // Removes a segment that was being written.
 absl::Status RemoveCleaned(env::FileSystem* files, const std::string& directory,
                            Offset base);
+// Gives the `.cleaned` files of a segment that replaces no other their names.
+absl::Status AdoptCleaned(env::FileSystem* files, const std::string& directory,
+                          Offset base);
 
 // Replaces the segments `replaced` with the new one at the base of replaced[0].
 absl::Status SwapIn(env::FileSystem* files, const std::string& directory,

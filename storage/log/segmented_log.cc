@@ -335,15 +335,24 @@ absl::StatusOr<CheckOutcome> SegmentedLog::Check(const CheckRequest& request,
   return LogReader(published_.WholeSnapshot()).CheckBatches(request, cursor);
 }
 
-absl::StatusOr<int64_t> SegmentedLog::SizeFrom(Offset offset) const {
+absl::StatusOr<int64_t> SegmentedLog::SizeWithin(OffsetRange range) const {
   absl::ReaderMutexLock cut_lock(&cut_mutex_);
-  if (offset >= facts().log_end) return 0;
-  const SegmentList segments = Segments();
-  if (offset <= segments.front()->base()) return SizeOf(segments);
-  size_t i = FindSegment(segments, offset);
-  ASSIGN_OR_RETURN(const int64_t position, segments[i]->Locate(offset));
-  int64_t size = -position;
-  for (; i < segments.size(); ++i) size += segments[i]->size();
+  if (range.begin >= facts().log_end) return 0;
+  int64_t size = 0;
+  for (const std::shared_ptr<Segment>& segment : Segments()) {
+    if (segment->next() <= range.begin || segment->base() >= range.end)
+      continue;
+    if (range.begin > segment->base()) {
+      ASSIGN_OR_RETURN(const int64_t begin, segment->Locate(range.begin));
+      size -= begin;
+    }
+    if (range.end >= segment->next()) {
+      size += segment->size();
+    } else {
+      ASSIGN_OR_RETURN(const int64_t end, segment->Locate(range.end));
+      size += end;
+    }
+  }
   return size;
 }
 

@@ -73,7 +73,10 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   absl::Status Restart(Offset offset, Offset tombstone_floor) override;
   absl::Status RestartWith(
       Offset offset, const std::vector<ProducerEntry>& producers) override;
-  absl::StatusOr<int64_t> SizeFrom(Offset offset) const override;
+  absl::StatusOr<int64_t> SizeFrom(Offset offset) const override {
+    return SizeWithin({offset, Offset(INT64_MAX)});
+  }
+  absl::StatusOr<int64_t> SizeWithin(OffsetRange range) const override;
   std::optional<std::pair<LeaderEpoch, Offset>> EndOfEpoch(
       LeaderEpoch epoch) const override {
     return published_.EndOfEpoch(epoch);
@@ -112,6 +115,17 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   absl::AnyInvocable<void()> PrepareStart(const KeptRange& kept,
                                           Offset limit) override;
   absl::Status ApplyPreparedStart() override;
+  absl::StatusOr<std::unique_ptr<LogPrefix>> StartPrefix(Offset begin) override;
+  absl::Status Prepend(const LogPrefix& prefix, Offset committed) override;
+
+  // The steps of Prepend. The first returns all segments of the longer log.
+  absl::StatusOr<SegmentList> InstallPrefix(const LogPrefix& prefix);
+  // `aborted` has all entries of that log, and `added` those of the prefix.
+  absl::Status IndexPrefix(const SegmentList& segments,
+                           const AbortedList& aborted,
+                           const AbortedList& added);
+  absl::Status RecordPrefix(const EpochHistory& epochs, Offset start);
+  absl::Status RemoveFilesBelowFirst();
 
   // Whether a crash would bring back many producers that were forgotten.
   bool IsSnapshotOutdated() const;

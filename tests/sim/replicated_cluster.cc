@@ -595,13 +595,27 @@ void ReplicatedCluster::RunFaults(ReplicationFaults& faults, int64_t events) {
     if (groups_ != nullptr) groups_->Step();
     if (transactions_ != nullptr) transactions_->Step();
     if (queues_ != nullptr) queues_->Step();
-    if (tiered_ != nullptr) tiered_->Step();
+    if (tiered_ != nullptr) {
+      tiered_->Step();
+      StepLocalRetention();
+    }
     if (mix_.mixed) StepConditions();
     if (!mix_.groups) continue;
     for (const auto& broker : brokers_) {
       DeleteTopicsLostBy(*broker, LeaderAmong(controllers_));
     }
   }
+}
+
+void ReplicatedCluster::StepLocalRetention() {
+  const bool evicting = decisions_.Draw(0, 2) == 0;
+  ControllerNode* const leader = LeaderAmong(controllers_);
+  // Small disks rely on eviction.
+  if (decisions_.Chance(0.02) && tiered_->evicts() && !mix_.small_disks &&
+      leader != nullptr &&
+      decisions_.Take(evicting ? "set the local retention"
+                               : "remove the local retention"))
+    leader->driver().Submit(tiered_->Settings(evicting), [](const auto&) {});
 }
 
 void ReplicatedCluster::Recover(ReplicationFaults& faults) {
@@ -635,7 +649,13 @@ void ReplicatedCluster::Recover(ReplicationFaults& faults) {
     queues_->StopWorkers();
     CheckLiveness();
   }
+  if (tiered_ != nullptr && !IsBroken() && !Submit(tiered_->Settings()))
+    controller_checker_.Break("P16: the settings cannot be changed");
   if (mix_.lasts_at_end) RunLastingPhase();
+  if (tiered_ != nullptr && !mix_.small_disks && !IsBroken() && Draw(2) == 0 &&
+      Submit(tiered_->Settings(/*evicting=*/false)))
+    CheckSettles("O8", kRecoveryMax,
+                 [this] { return tiered_->SettleBackfill(); });
   if (tiered_ != nullptr)
     CheckSettles("O7", kRecoveryMax, [this] { return tiered_->Settle(); });
   // The finding of a claim remains.

@@ -126,6 +126,8 @@ class ReplicatedCluster {
 
   // The phases of Run.
   void RunFaults(ReplicationFaults& faults, int64_t events);
+  // Removes or sets the local retention, so that replicas backfill.
+  void StepLocalRetention();
   void Recover(ReplicationFaults& faults);
   // O7 and H2: a partition that loses all its logs continues at its remote end,
   // and health reports the loss. Returns the violation.

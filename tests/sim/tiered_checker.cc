@@ -327,6 +327,58 @@ void TieredChecker::CheckProducers(const broker::Partition& replica,
   }
 }
 
+bool TieredChecker::IsAborted(const TopicPartition& key,
+                              const record::BatchHeader& header) const {
+  if (!header.InTransaction() || header.IsControl()) return false;
+  const Batches& batches = BatchesOf(key);
+  for (auto each = batches.upper_bound(header.NextOffset());
+       each != batches.end(); ++each) {
+    if (each->second.header.IsMarker() &&
+        each->second.header.producer_id == header.producer_id)
+      return record::ControlTypeOf(SplitBatches(each->second.bytes).front())
+                 .value_or(1) == 0;
+  }
+  return false;
+}
+
+void TieredChecker::CheckBackfill(BrokerId broker,
+                                  const broker::Partition& replica,
+                                  Offset local_start) {
+  const TopicPartition& key = replica.key();
+  const Offset end =
+      std::exchange(tracked_.at(key).local_starts[broker], local_start);
+  const auto log = *replica.Log();
+  // A log that has begun again need not have reached its former start.
+  const Offset stable = log->StableEnd(replica.high_watermark()).end;
+  std::string buffer;
+  for (Offset from = local_start; from < std::min(end, stable);) {
+    const auto read = log->Read(from, stable, 1, nullptr, [&](size_t size) {
+      buffer.resize(size);
+      return buffer.data();
+    });
+    if (!read.ok() || read->bytes.empty()) return;
+    ++counts_["backfilled reads"];
+    const auto header = *record::BatchHeader::Parse(read->bytes);
+    Compare("O8", key, from, read->bytes);
+    if (log::AbortedBatches(read->aborted).Contains(header) !=
+            IsAborted(key, header) ||
+        log->EpochAt(header.LastOffset()) != header.leader_epoch)
+      return Break("O8", key,
+                   "a backfilled batch has a wrong outcome or epoch");
+    from = read->next_offset;
+  }
+}
+
+Offset TieredChecker::EndOfNewestPoint(const TopicPartition& key) const {
+  const auto newest = archive::PointName::Parse(image_.remote_store().point());
+  if (!newest.has_value() || !points_.contains(newest->version) || claimed())
+    return Offset(0);
+  const auto cuts = archive::CutsOf(points_.at(newest->version).point);
+  return Offset(cuts.contains(key) && !cuts.at(key)->pieces().empty()
+                    ? cuts.at(key)->pieces().rbegin()->end()
+                    : 0);
+}
+
 bool TieredChecker::CheckReplica(BrokerNode& broker,
                                  const SimPartition& partition,
                                  int64_t percent) {
@@ -345,6 +397,7 @@ bool TieredChecker::CheckReplica(BrokerNode& broker,
                        now->log_start.value()));
   if (replica->settings().log.producer_expiration_ms >= kHourMs)
     CheckProducers(*replica, trimmed);
+  CheckBackfill(broker.id(), *replica, now->local_start);
   std::string buffer;
   for (Offset from =
            std::max(trimmed, Offset(now->local_start.value() * percent / 100));

@@ -69,6 +69,9 @@ class TieredChecker {
   // delete.
   std::string FindBacklog(bool sweeps) const;
 
+  // Returns where the pieces of a partition end in the newest point, or 0.
+  Offset EndOfNewestPoint(const TopicPartition& key) const;
+
   archive::Catalog ReadCatalog() const;
   std::map<std::string, int64_t>& counts() { return counts_; }
 
@@ -90,7 +93,15 @@ class TieredChecker {
     Batches batches = {};
     // The objects of the committed manifest.
     Names names = {};
+    // Where the log of each broker began at its last check.
+    std::map<BrokerId, Offset> local_starts = {};
   };
+
+  // Compares the records that a backfill has added since the last check.
+  void CheckBackfill(BrokerId broker, const broker::Partition& replica,
+                     Offset local_start);
+  bool IsAborted(const TopicPartition& key,
+                 const record::BatchHeader& header) const;
 
   void Break(const char* invariant, const TopicPartition& key,
              const std::string& what);

@@ -33,20 +33,20 @@ bool TieredWorkload::HasAll(const std::map<std::string, int64_t>& counts) {
   for (const char* name :
        {"manifests with pages", "complete points", "partial points", "sweeps",
         "claims", "evicted reads", "failed reads", "restores",
-        "wrong uploads"}) {
+        "backfilled reads", "wrong uploads"}) {
     if (!counts.contains(name)) return false;
   }
   return true;
 }
 
-v1::AlterConfigRequest TieredWorkload::Settings() const {
+v1::AlterConfigRequest TieredWorkload::Settings(bool evicting) const {
   v1::AlterConfigRequest request;
   v1::AlterConfig* const change = request.add_changes();
   change->mutable_scope()->set_kind(v1::SCOPE_KIND_CLUSTER);
   const std::pair<const char*, std::string> settings[] = {
       {"remote.storage.enable", "true"},
       {"local.retention.ms",
-       evicts() ? absl::StrCat(100 + seed_ % 1000) : "-2"},
+       evicting ? absl::StrCat(100 + seed_ % 1000) : "-2"},
       {"remote.point.interval.ms", "500"},
       {"remote.restore.window.ms", absl::StrCat(TieredChecker::kWindowMs)}};
   for (const auto& [key, value] : settings) {
@@ -121,6 +121,7 @@ std::string TieredWorkload::LoseAllReplicas(
                             deps_.replicas->TrimRequested(lost.key).value())
     return "";
   ++checker_.counts()["lost partitions"];
+  const Offset saved = checker_.EndOfNewestPoint(lost.key);
   for (const auto& broker : *deps_.brokers) {
     if (broker->up()) broker->Kill();
     broker->RemoveLog(lost.key);
@@ -141,6 +142,8 @@ std::string TieredWorkload::LoseAllReplicas(
       if (!now.ok()) continue;
       if (replica->leader()->leading() && now->log_end < now->remote.end)
         return "O2: after the loss of all logs, one leads below the remote end";
+      if (replica->leader()->leading() && now->log_end < saved)
+        return "O8: after the loss of all logs, one leads below the point";
       if (now->log_start == now->remote.start &&
           now->high_watermark >= now->remote.end)
         ++complete;
@@ -148,6 +151,24 @@ std::string TieredWorkload::LoseAllReplicas(
     if (complete >= lost.replicas) return "";
   }
   return "O7: after the loss of all logs, the uploaded records are not served";
+}
+
+std::string TieredWorkload::SettleBackfill() {
+  std::string missing;
+  for (const auto& broker : *deps_.brokers) {
+    for (const SimPartition& partition : *deps_.partitions) {
+      const auto replica = broker->up() ? broker->Find(partition.key) : nullptr;
+      if (replica == nullptr || partition.compacted) continue;
+      const auto now =
+          replica->Serve(std::nullopt, broker::ReadFrom::kAnyReplica);
+      if (!checker_.CheckReplica(*broker, partition, 100) || !now.ok() ||
+          now->local_start > now->log_start)
+        absl::StrAppend(&missing, "\n  broker ", broker->id().value(),
+                        " lacks old records of ", partition.name,
+                        broker->RemoteProblems());
+    }
+  }
+  return missing;
 }
 
 std::string TieredWorkload::Settle() {

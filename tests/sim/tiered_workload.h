@@ -34,7 +34,11 @@ class TieredWorkload {
   static bool HasAll(const std::map<std::string, int64_t>& counts);
 
   // Enables tiering for all topics.
-  v1::AlterConfigRequest Settings() const;
+  v1::AlterConfigRequest Settings() const { return Settings(evicts()); }
+  v1::AlterConfigRequest Settings(bool evicting) const;
+  // Returns the replicas that lack records of the store, or an empty text. Call
+  // it repeatedly after the local retention was removed.
+  std::string SettleBackfill();
   void OnTask();
   void Step();
   // From now on, the store returns as soon as a move may need it. Repairs must

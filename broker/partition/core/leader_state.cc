@@ -218,9 +218,9 @@ bool LeaderState::MustLeave(BrokerId broker, absl::Duration now) const {
 
 bool LeaderState::MayJoin(BrokerId broker, Follower& follower,
                           absl::Duration now) {
-  const bool eligible = follower.connected && !follower.failed &&
-                        follower.ends.has_value() &&
-                        LiveEpoch(broker) == follower.epoch;
+  const bool eligible =
+      follower.connected && !follower.failed && follower.ends.has_value() &&
+      !follower.ends->backfills && LiveEpoch(broker) == follower.epoch;
   if (!eligible) {
     follower.joining_since.reset();
     return false;

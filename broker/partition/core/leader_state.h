@@ -26,7 +26,7 @@
 // because otherwise a slightly slower follower would never be at the high
 // watermark when it is compared. When its counted position has reached the high
 // watermark and the start of the epoch, and it has applied all trims, it is
-// proposed.
+// proposed. A follower that reports a backfill does not join.
 //
 // Leaving: an in-sync follower is proposed to leave when it has been behind the
 // end of the log for `lag_max`, when it is behind and was disconnected for
@@ -73,6 +73,8 @@ struct ReplicaEnds {
   bool disk_full = false;
   // No reader waits for the high watermark of a follower.
   bool unread = false;
+  // The target of a move still lacks older records that it should have.
+  bool backfills = false;
 
   bool operator==(const ReplicaEnds&) const = default;
 };

@@ -111,6 +111,7 @@ class AgentFixture::Node final : public object::ObjectStore,
     if (faults_.is_old) {
       call.clear_wants_refusal();
       call.clear_beginning();
+      call.clear_history();
       if (call.has_bundle()) call.mutable_bundle()->clear_wants_progress();
     }
     if (faults_.on_call != nullptr && !call.partition().empty())

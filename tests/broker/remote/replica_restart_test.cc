@@ -15,8 +15,11 @@ class ReplicaRestartTest : public AgentFixture {
 
   // Leaves five uploaded records on the leader's disk.
   void Upload() {
+    // No backfill follows, because one batch is enough.
+    cluster_.SetTopic("local.retention.bytes", "1");
+    ProduceAndRun(0);
     cluster_.SetTopic("local.retention.ms", "86400000");
-    ProduceAndRun(3);
+    RunSeconds(3);
   }
   void EvictAndUpload() {
     cluster_.SetTopic("local.retention.ms", "1000");
@@ -47,7 +50,7 @@ TEST_F(ReplicaRestartTest, AMoveWaitsUntilItsTargetCanReadEvictedRecords) {
   EXPECT_THAT(FindingsOf(2), HasSubstr("cannot read the evicted records"));
   faults_[2] = {};
   RunSeconds(5);
-  ExpectInSyncFrom(10);
+  ExpectInSyncFrom(5);
 }
 
 TEST_F(ReplicaRestartTest, AMoveDoesNotWaitBelowTheMinimumOfInSyncReplicas) {

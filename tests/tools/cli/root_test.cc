@@ -378,10 +378,10 @@ TEST_F(RootTest, ColumnsAreFixed) {
     return Text(names);
   };
   EXPECT_EQ(header({"topic", "list"}),
-            "NAME PARTITIONS REPLICAS SIZE RETENTION");
+            "NAME PARTITIONS REPLICAS SIZE RETENTION REMOTE");
   EXPECT_EQ(header({"topic", "list", "-o", "wide"}),
             "NAME PARTITIONS REPLICAS SIZE RETENTION ID MIN-ISR CLEANUP "
-            "UNDER-REPLICATED UNAVAILABLE");
+            "UNDER-REPLICATED UNAVAILABLE REMOTE");
   EXPECT_EQ(header({"topic", "describe", "t", "-p"}),
             "PARTITION LEADER EPOCH REPLICAS ISR LOG-START HIGH-WATERMARK "
             "SIZE");

@@ -267,8 +267,8 @@ bool MayEndTiering(const v1::SettingValue& setting) {
          !absl::EqualsIgnoreCase(setting.value(), "true");
 }
 
-// The end of tiering deletes the records that any replica has evicted. A new
-// follower has none of the uploaded ones, whatever the leader has.
+// The end of tiering deletes the records that all replicas have evicted, so the
+// leader's disk gives an upper limit.
 absl::StatusOr<DeletionForecast> ForecastEvicted(client::Admin& admin,
                                                  const std::string& topic) {
   v1::ListOffsetsRequest request;
@@ -279,13 +279,14 @@ absl::StatusOr<DeletionForecast> ForecastEvicted(client::Admin& admin,
     if (each.has_error()) return FromProto(each.error());
     forecast.stored += each.high_watermark() - each.log_start();
     forecast.records +=
-        std::max<int64_t>(0, each.remote_end() - each.log_start());
+        std::max<int64_t>(0, each.local_start() - each.log_start());
   }
   forecast.estimated = true;
   forecast.message = absl::StrCat(
       "topic ", topic, ": this change deletes up to ",
       CountText(forecast.records), " of ", CountText(forecast.stored),
-      " records: those that some replica has left to the object store.");
+      " records: those that are only in the object store. Without a local "
+      "retention, the brokers first copy them back if the store has them.");
   return forecast;
 }
 

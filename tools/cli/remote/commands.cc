@@ -66,6 +66,12 @@ absl::Status RunRemoteStatus(Session& session) {
                           ? "no topic has remote.storage.enable=true"
                           : "there is no restore point yet");
   }
+  for (const v1::RemoteTopic& each : reply.topics()) {
+    if (each.backfill_bytes() > 0)
+      session.PrintLine(absl::StrCat(
+          "backfill: the replicas of ", each.name(), " still copy about ",
+          ByteText(each.backfill_bytes()), " back to their disks"));
+  }
   if (reply.has_verification()) {
     const v1::BackupVerification& last = reply.verification();
     session.PrintLine(absl::StrCat("last verified: ", TimeText(last.time_ms()),

@@ -1,4 +1,5 @@
 #include <memory>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -6,6 +7,7 @@
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/outcomes.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/output/units.h"
 #include "tools/cli/topic/commands.h"
 #include "tools/cli/topic/topic_names.h"
 
@@ -25,6 +27,29 @@ std::string Question(const std::vector<std::string>& names) {
                       absl::StrJoin(shown, " "), ") with all records");
 }
 
+// Returns the sizes of the topics, or nothing if the store has none of their
+// records.
+std::string SizesText(client::Admin& admin,
+                      const std::vector<std::string>& names) {
+  const auto listed = ListAllTopics(admin, /*pattern=*/"", /*internal=*/false);
+  // A deletion needs no broker that can answer this.
+  if (!listed.ok()) return "";
+  const std::set<std::string> wanted(names.begin(), names.end());
+  int64_t local = 0;
+  int64_t remote = 0;
+  bool is_known = true;
+  for (const v1::TopicSummary& each : listed->topics()) {
+    if (!wanted.contains(each.name())) continue;
+    local += each.size_bytes();
+    remote += each.remote_bytes();
+    is_known &= each.sized_partitions() == each.partitions();
+  }
+  if (remote == 0) return "";
+  return absl::StrCat(is_known ? "" : "at least ", ByteText(local),
+                      " on the brokers, and ", ByteText(remote),
+                      " in the object store");
+}
+
 absl::Status RunDelete(Session& session,
                        const std::vector<std::string>& given) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
@@ -35,8 +60,14 @@ absl::Status RunDelete(Session& session,
     return PrintOutcomes(session, "topic", "deleted", {},
                          TreeOf(v1::DeleteTopicsResponse()), "results");
   }
-  RETURN_IF_ERROR(session.Confirm(Question(names)));
   const SafeWrites& writes = session.flags().writes;
+  const bool previews = writes.dry_run == "server";
+  const bool asks =
+      !writes.yes && !session.dry_run() && session.world().terminal.in_is_tty;
+  const std::string sizes = previews || asks ? SizesText(*admin, names) : "";
+  if (previews && !sizes.empty()) session.PrintLine("records: " + sizes);
+  RETURN_IF_ERROR(session.Confirm(
+      absl::StrCat(Question(names), sizes.empty() ? "" : ": ", sizes)));
   v1::DeleteTopicsRequest request;
   request.set_validate_only(!writes.dry_run.empty());
   request.set_request_id(session.RequestId());

@@ -31,19 +31,21 @@ Table ListTable(const v1::ListTopicsResponse& reply) {
                {"MIN-ISR", true, true},
                {"CLEANUP", false, true},
                {"UNDER-REPLICATED", true, true},
-               {"UNAVAILABLE", true, true}},
+               {"UNAVAILABLE", true, true},
+               {"REMOTE", true}},
               {}};
   for (const v1::TopicSummary& topic : reply.topics()) {
-    table.rows.push_back({topic.name(), absl::StrCat(topic.partitions()),
-                          absl::StrCat(topic.replication_factor()),
-                          topic.sized_partitions() < topic.partitions()
-                              ? "?"
-                              : ByteText(topic.size_bytes()),
-                          RetentionText(topic.retention_ms()), topic.id(),
-                          absl::StrCat(topic.min_insync_replicas()),
-                          topic.cleanup_policy(),
-                          absl::StrCat(topic.under_replicated()),
-                          absl::StrCat(topic.unavailable())});
+    table.rows.push_back(
+        {topic.name(), absl::StrCat(topic.partitions()),
+         absl::StrCat(topic.replication_factor()),
+         topic.sized_partitions() < topic.partitions()
+             ? "?"
+             : ByteText(topic.size_bytes()),
+         RetentionText(topic.retention_ms()), topic.id(),
+         absl::StrCat(topic.min_insync_replicas()), topic.cleanup_policy(),
+         absl::StrCat(topic.under_replicated()),
+         absl::StrCat(topic.unavailable()),
+         topic.has_remote_bytes() ? ByteText(topic.remote_bytes()) : "-"});
   }
   return table;
 }

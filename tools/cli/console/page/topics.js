@@ -29,6 +29,7 @@ export function topics(route, signal) {
     {name: 'Retention', show: each => [
       each.cleanupPolicy !== 'compact' && (each.retentionMs < 0 ? 'forever ' : duration(+each.retentionMs) + ' '),
       each.cleanupPolicy.includes('compact') && badge('compacted')]},
+    numbers('In the store', each => each.remoteBytes, size),
   ], '', {sortBy: 'Name', opens: true});
   const draw = () => {
     const text = filter.value.trim().toLowerCase();
