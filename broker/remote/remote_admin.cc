@@ -92,7 +92,8 @@ v1::DescribeRemoteResponse DescribeStore(
           image.RemoteOf({topic.id, PartitionIndex(i)}).size_bytes());
     const std::optional<int64_t> remaining =
         entry.size_bytes() == 0 ? 0 : SumOfBackfills(topic, backfills);
-    if (remaining.has_value()) entry.set_backfill_bytes(*remaining);
+    entry.set_backfill_bytes(remaining.value_or(0));
+    entry.set_backfill_unknown(!remaining.has_value());
     if (points != nullptr && points->contains(topic.id) &&
         !damaged.contains(topic.id.ToString()))
       *entry.mutable_point() = points->at(topic.id);

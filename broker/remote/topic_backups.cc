@@ -47,6 +47,8 @@ bool IsBeingRestored(const image::ClusterImage& image,
 struct TopicCoverage {
   bool whole = true;
   bool has_records = false;
+  // The sum of the offsets up to which chunks and pieces reach.
+  int64_t ends = 0;
 };
 
 std::map<TopicId, TopicCoverage> CoverageOf(const archive::Point& point) {
@@ -55,6 +57,7 @@ std::map<TopicId, TopicCoverage> CoverageOf(const archive::Point& point) {
     TopicCoverage& topic = topics[archive::KeyOf(cut).topic];
     topic.whole &= cut.coverage() == archive::Cut::COVERAGE_COMPLETE;
     topic.has_records |= archive::HasRecords(cut);
+    topic.ends += archive::BeginOfPiece(cut, cut.pieces_size());
   }
   return topics;
 }
@@ -64,7 +67,8 @@ std::map<TopicId, TopicCoverage> CoverageOf(const archive::Point& point) {
 // One call of Describe.
 struct TopicBackups::Search {
   // Returns true if the point has enough of the topic.
-  absl::StatusOr<bool> Accepts(const archive::Point& point) {
+  absl::StatusOr<bool> Accepts(const archive::PointName& name,
+                               const archive::Point& point) {
     const std::map<TopicId, TopicCoverage> topics = CoverageOf(point);
     // Decoding the metadata is most of the work, and ids keep their names.
     if (std::any_of(topics.begin(), topics.end(), [this](const auto& each) {
@@ -79,9 +83,16 @@ struct TopicBackups::Search {
       const auto found = topics.find(id);
       if (found == topics.end()) continue;
       has_records |= found->second.has_records;
-      return request.partial() ? found->second.has_records
-                               : found->second.whole;
+      const TopicCoverage& topic = found->second;
+      if (topic.has_records && !topic.whole && !request.partial())
+        partial.try_emplace(id, name, topic.ends);
+      if (!(request.partial() ? topic.has_records : topic.whole)) return false;
+      if (partial.contains(id) && partial.at(id).second > topic.ends)
+        later_partial = partial.at(id).first;
+      return true;
     }
+    // The topic was deleted before the damaged point.
+    later_damaged.reset();
     return false;
   }
 
@@ -110,6 +121,12 @@ struct TopicBackups::Search {
   std::set<TopicId> known;
   std::set<TopicId> named;
   bool has_records = false;
+  // The versions that are known to be committed.
+  std::set<int64_t> committed;
+  // For each id, the newest point that lacks records, and the sum of its ends.
+  std::map<TopicId, std::pair<archive::PointName, int64_t>> partial;
+  std::optional<archive::PointName> later_damaged;
+  std::optional<archive::PointName> later_partial;
 };
 
 void TopicBackups::Tick() {
@@ -154,6 +171,10 @@ void TopicBackups::Describe(
       if (!any.ok()) return done(any.status());
     }
     search->points = std::move(catalog->points);
+    for (const archive::PointName& each : search->points)
+      search->committed.insert(each.previous);
+    if (const auto newest = NewestPointOf(context_->image()))
+      search->committed.insert(newest->version);
     std::erase_if(search->points, [&](const archive::PointName& each) {
       return (request.has_at_ms() && each.time_ms > request.at_ms()) ||
              (request.has_version() && each.version != request.version());
@@ -185,8 +206,12 @@ void TopicBackups::ContinueSearch(const std::shared_ptr<Search>& search) {
     for (const SharedPoint& point : *loaded) {
       const archive::PointName name = search->points.back();
       search->points.pop_back();
-      if (point == nullptr) continue;
-      const absl::StatusOr<bool> accepted = search->Accepts(*point);
+      if (point == nullptr) {
+        if (search->committed.contains(name.version))
+          search->later_damaged = name;
+        continue;
+      }
+      const absl::StatusOr<bool> accepted = search->Accepts(name, *point);
       if (!accepted.ok()) return search->done(accepted.status());
       if (!*accepted) continue;
       auto image = image::ReadSnapshot(point->image());
@@ -204,20 +229,24 @@ void TopicBackups::DescribeFound(const std::shared_ptr<Search>& search,
                                  const std::shared_ptr<SavedPoint>& saved) {
   const std::string& topic = search->request.topic();
   if (saved->CutsOf(topic).empty()) return search->done(search->NotFound());
-  const auto describe = [=, this](
-                            const absl::StatusOr<archive::Verified>& verified) {
-    if (!verified.ok()) return search->done(verified.status());
-    std::vector<v1::BackupDamage> damage = verified->damage;
-    damage.resize(std::min(damage.size(), KnownDamage::kEntriesMax));
-    for (const v1::BackupDamage& each : damage)
-      context_->Suspect(each.object());
-    saved->Describe(
-        topic, [=](absl::StatusOr<v1::DescribeBackupResponse> response) {
-          if (response.ok())
-            response->mutable_damage()->Assign(damage.begin(), damage.end());
-          search->done(std::move(response));
-        });
-  };
+  const auto describe =
+      [=, this](const absl::StatusOr<archive::Verified>& verified) {
+        if (!verified.ok()) return search->done(verified.status());
+        std::vector<v1::BackupDamage> damage = verified->damage;
+        damage.resize(std::min(damage.size(), KnownDamage::kEntriesMax));
+        for (const v1::BackupDamage& each : damage)
+          context_->Suspect(each.object());
+        saved->Describe(
+            topic, [=](absl::StatusOr<v1::DescribeBackupResponse> response) {
+              if (!response.ok()) return search->done(response.status());
+              response->mutable_damage()->Assign(damage.begin(), damage.end());
+              if (const auto& later = search->later_damaged)
+                *response->mutable_later_damaged() = archive::ToMessage(*later);
+              if (const auto& later = search->later_partial)
+                *response->mutable_later_partial() = archive::ToMessage(*later);
+              search->done(std::move(response));
+            });
+      };
   context_->archive().Verify(
       {.point = saved->name().ToString(),
        .read_bytes = search->request.full() ? INT64_MAX : 0,

@@ -98,8 +98,11 @@ class RemoteService final : public v1::Remote::CallbackService {
                 for (const v1::BackupGroup& each :
                      std::exchange(*all->mutable_groups(), {})) {
                   if (access::MaySee(image.rules(), caller,
-                                     access::Group(each.group())))
+                                     access::Group(each.group()))) {
                     *all->add_groups() = each;
+                  } else {
+                    all->set_hidden_groups(all->hidden_groups() + 1);
+                  }
                 }
                 done(std::move(all));
               });

@@ -6,6 +6,7 @@
 import datetime
 import json
 import os
+import re
 import sys
 import unittest
 
@@ -103,8 +104,11 @@ class TopicRestoreTest(unittest.TestCase):
         nodes.cli('produce table -K :', feed='a:wrong\nb:wrong\n')
         nodes.await_point()
         self.assertIn('--replace', self.refusal('table'))
-        self.assertIn('up to 2 records', self.refusal(
-            f'table --at {at} --replace'))
+        nodes.cli('consume table -g latecomers --from-beginning -n 1')
+        self.assertRegex(self.refusal(f'table --at {at} --replace'),
+                         '(?s)lose their offsets.*latecomers.*up to 2 records')
+        self.assertIn('retention.ms', self.refusal(
+            'table --as other --dry-run -c retention.ms=abc'))
         self.assertIn('retention.mss', self.refusal(
             f'table --at {at} --replace --yes -c retention.mss=1'))
         self.assertEqual(5, len(self.records('table')))
@@ -114,6 +118,43 @@ class TopicRestoreTest(unittest.TestCase):
         nodes.cli(f'topic restore table --at {at} --replace --yes')
         self.assertEqual(before, self.records('table'))
         self.assertEqual('', nodes.cli('mirror list -o name'))
+
+    def test_it_asks_before_a_queue_repeats_its_jobs(self):
+        self.nodes.cli(f'topic create jobs -p 1 {TIERED}')
+        self.nodes.cli('queue create mail --topic jobs')
+        self.nodes.await_point()
+        self.nodes.cli('topic delete jobs --yes')
+        self.assertRegex(self.refusal('jobs'), 'queue reset: mail')
+
+    def test_later_points_are_not_passed_over_silently(self):
+        store = self.enterContext(stores.chosen())
+        self.nodes = nodes = self.enterContext(Nodes(store.section)).begin()
+        nodes.cli(f'topic create split -p 3 -r 1 {TIERED}')
+        nodes.cli(f'topic create strict gone -p 1 -r 3 {TIERED}')
+        nodes.cli('topic alter strict -c min.insync.replicas=3')
+        nodes.await_point()
+        nodes.cli('produce gone', feed='last\n')
+        nodes.await_point()
+        nodes.cli('topic delete gone --yes')
+        nodes.await_point()
+        last = nodes.ask('topic restore gone --dry-run')['backup']['point']
+        [name] = [each for each in store.names()
+                  if re.match(f'points/0*{last["version"]}-', each)]
+        store.put(name, store.get(name)[::-1])
+        [alive, *_] = [each['partition']['partition']
+                       for each in nodes.partitions('split')
+                       if each['partition']['leader'] != 102]
+        # The caches become empty, and one broker stays away.
+        for broker in nodes.brokers:
+            nodes.stop(broker)
+        for broker in 100, 101:
+            nodes.start(broker)
+        nodes.cli(f'produce split -p {alive} --timeout 100s', feed='newer\n')
+        nodes.wait_for('the warning', lambda: '--partial uses it' in nodes.cli(
+            'topic restore split --as other --dry-run 2>&1', check=False))
+        self.assertIn('may have newer records', self.refusal('gone'))
+        self.assertIn('nothing was deleted',
+                      self.refusal('strict --replace --yes'))
 
     def test_topics_without_a_backup_are_refused(self):
         self.nodes.cli(f'topic create tiered -p 1 {TIERED}')

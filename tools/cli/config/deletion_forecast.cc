@@ -181,8 +181,15 @@ absl::StatusOr<CleanupTally> TallyRecords(client::Admin& admin,
     const int64_t gap = gaps[index] < stored ? gaps[index] : 0;
     stored -= gap;
     const int64_t by_age = std::max<int64_t>(expired[index] - gap, 0);
-    // Records may be in both tiers, so the size is an upper limit.
-    const int64_t size = offsets.size_bytes() + offsets.remote_bytes();
+    // The disk also has the chunks from the local start on.
+    const int64_t uploaded = offsets.remote_end() - offsets.log_start();
+    const double evicted = static_cast<double>(std::clamp<int64_t>(
+                               offsets.local_start() - offsets.log_start(), 0,
+                               std::max<int64_t>(uploaded, 0))) /
+                           static_cast<double>(std::max<int64_t>(uploaded, 1));
+    const int64_t size =
+        offsets.size_bytes() +
+        std::llround(evicted * static_cast<double>(offsets.remote_bytes()));
     const int64_t surplus = size - std::min(size, limits.bytes.value_or(size));
     const double share = static_cast<double>(surplus) /
                          static_cast<double>(std::max<int64_t>(size, 1));

@@ -67,6 +67,9 @@ absl::Status RunRemoteStatus(Session& session) {
                           : "there is no restore point yet");
   }
   for (const v1::RemoteTopic& each : reply.topics()) {
+    if (each.backfill_unknown())
+      session.PrintLine(absl::StrCat("backfill: unknown for ", each.name(),
+                                     ", because a broker does not answer"));
     if (each.backfill_bytes() > 0)
       session.PrintLine(absl::StrCat(
           "backfill: the replicas of ", each.name(), " still copy about ",

@@ -27,6 +27,7 @@
 #include "tools/cli/remote/direct_store.h"
 #include "tools/cli/topic/backup_copy.h"
 #include "tools/cli/topic/commands.h"
+#include "tools/cli/topic/restore_checks.h"
 #include "tools/cli/topic/restore_mirror.h"
 
 namespace barnabas::cli {
@@ -66,6 +67,7 @@ class TopicRestoreRun {
                   std::unique_ptr<client::GroupAdmin> groups)
       : session_(*session),
         flags_(flags),
+        options_(options),
         target_(flags.as.empty() ? flags.topic : flags.as),
         admin_(std::move(admin)),
         groups_(std::move(groups)),
@@ -94,6 +96,7 @@ class TopicRestoreRun {
 
   Session& session_;
   const TopicRestoreFlags& flags_;
+  const client::ClientOptions& options_;
   const std::string target_;
   const std::shared_ptr<client::Admin> admin_;
   const std::unique_ptr<client::GroupAdmin> groups_;
@@ -140,7 +143,26 @@ absl::Status TopicRestoreRun::FindBackup(std::optional<int64_t> at_ms) {
   v1::DescribeBackupRequest request;
   if (at_ms.has_value()) request.set_at_ms(*at_ms);
   request.set_partial(flags_.partial);
-  return Describe(request);
+  RETURN_IF_ERROR(Describe(request));
+  // The name of an existing topic would hide wrong settings.
+  RETURN_IF_ERROR(CheckRestoredTopic(
+      *admin_, replaced_id_.empty() ? target_ : mirror_.name(),
+      flags_.settings));
+  if (backup_.has_later_partial())
+    session_.WarnDespiteQuiet(absl::StrCat(
+        "the restore point of ", TimeText(backup_.later_partial().time_ms()),
+        " has newer records, but not all of the topic; --partial uses it"));
+  if (!backup_.has_later_damaged()) return absl::OkStatus();
+  const std::string damage = absl::StrCat(
+      "the restore point of ", TimeText(backup_.later_damaged().time_ms()),
+      " is damaged, and may have newer records of the topic");
+  if (!flags_.partial)
+    return MakeError(
+        ErrorCode::kCorruptRecord, damage,
+        "put the object back, or use the earlier restore point with --at " +
+            TimeText(backup_.point().time_ms()));
+  session_.WarnDespiteQuiet(damage);
+  return absl::OkStatus();
 }
 
 absl::Status TopicRestoreRun::FindInterrupted(std::optional<int64_t> at_ms) {
@@ -206,7 +228,33 @@ absl::Status TopicRestoreRun::Confirm() {
         "these groups get their offsets back only if their members stop "
         "first: " +
         absl::StrJoin(skipped_groups_, ", "));
+  ASSIGN_OR_RETURN(const auto queues, FindQueuesOf(options_, target_));
+  if (!queues.empty())
+    effects.push_back(
+        "these queues deliver all restored records again, unless you stop "
+        "their workers and use barnabas queue reset: " +
+        absl::StrJoin(queues, ", "));
+  std::vector<std::string> notes;
+  // They need a confirmation only if the present offsets are deleted.
+  std::vector<std::string>& about_offsets =
+      replaced_id_.empty() ? notes : effects;
+  if (backup_.lacks_offsets())
+    about_offsets.emplace_back(
+        "the restore point lacks committed offsets, so some groups may get "
+        "older offsets or none");
+  if (backup_.hidden_groups() > 0)
+    about_offsets.push_back(absl::StrCat(
+        "groups that get no offsets because you may not describe them: ",
+        backup_.hidden_groups()));
+  for (const std::string& each : notes) session_.WarnDespiteQuiet(each);
   if (!replaced_id_.empty()) {
+    ASSIGN_OR_RETURN(const auto unsaved,
+                     FindUnsavedGroups(*groups_, target_, backup_));
+    if (!unsaved.empty())
+      effects.push_back(
+          "these groups lose their offsets, because the restore point has "
+          "none: " +
+          absl::StrJoin(unsaved, ", "));
     v1::ListOffsetsRequest request;
     request.mutable_topic()->set_name(target_);
     ASSIGN_OR_RETURN(const auto logs, admin_->leaders().ListOffsets(request));
@@ -257,6 +305,8 @@ absl::Status TopicRestoreRun::CheckReplacement() {
   trial.set_topic(mirror_.name());
   RETURN_IF_ERROR(
       mirror_.Change(v1::MIRROR_ACTION_COPY, trial, /*validate_only=*/true));
+  RETURN_IF_ERROR(CheckRestoreCanEnd(*admin_, target_, trial,
+                                     backup_.replication_factor()));
   session_.PrintLine("verifying the backup before the topic is deleted");
   v1::DescribeBackupRequest verification;
   verification.set_version(backup_.point().version());
@@ -278,8 +328,9 @@ absl::Status TopicRestoreRun::DeleteExistingTopic() {
 absl::Status TopicRestoreRun::CreateCopy() {
   absl::Status status =
       replaced_id_.empty() ? absl::OkStatus() : CheckReplacement();
-  const bool deletes = status.ok() && !replaced_id_.empty();
+  bool deletes = status.ok() && !replaced_id_.empty();
   if (deletes) status = DeleteExistingTopic();
+  deletes &= !client::IsAccessRefusal(status);
   if (status.ok())
     status = mirror_.Change(v1::MIRROR_ACTION_COPY, WantedTopic());
   if (CodeOf(status) == ErrorCode::kTopicAlreadyExists)
@@ -424,10 +475,6 @@ absl::Status TopicRestoreRun::CommitOffsets() {
                      absl::StrJoin(offsets, " "), "): ", status.message(),
                      "; barnabas group seek can set them"));
   }
-  if (backup_.lacks_offsets())
-    session_.WarnDespiteQuiet(
-        "the restore point lacks committed offsets, so some groups may have "
-        "older offsets or none");
   return absl::OkStatus();
 }
 
