@@ -13,6 +13,10 @@ namespace barnabas::archive {
 namespace {
 
 constexpr int kPiecesAhead = 8;
+// Small pieces are downloaded with their neighbours, so that thousands of
+// partitions do not need a request each.
+constexpr int64_t kSmallPieceBytesMax = 16 * kKiB;
+constexpr int64_t kPieceWindowBytes = 256 * kKiB;
 constexpr size_t kManifestsAtOnce = 16;
 constexpr int64_t kCheckedRangeBytes = 8 * kMiB;
 
@@ -84,6 +88,21 @@ remote::BlockCache::Done Copying(const Result<std::string>& done) {
   return [done](const absl::StatusOr<remote::BlockCache::Held>& held) {
     held.ok() ? done(**held) : done(held.status());
   };
+}
+
+// Returns the part of its bundle that is downloaded for `piece`.
+remote::BlockCache::Piece WindowOf(const Point& point,
+                                   const internal::v1::Piece& piece) {
+  const internal::v1::Bundle& bundle = point.bundles(piece.bundle());
+  const int64_t begin =
+      piece.position() / kPieceWindowBytes * kPieceWindowBytes;
+  const int64_t size = std::min(kPieceWindowBytes, bundle.size() - begin);
+  if (piece.size() > kSmallPieceBytesMax || piece.size() == size ||
+      piece.position() + piece.size() > begin + size)
+    return PieceOf(point, piece);
+  return {bundle.name(), {begin, size}, [size](std::string_view bytes) {
+            return std::ssize(bytes) == size;
+          }};
 }
 
 }  // namespace
@@ -163,10 +182,26 @@ void Archive::LoadPoint(const std::string& name,
 void Archive::LoadPiece(const Point& point, const Cut& cut, int index,
                         const Result<std::string>& done) {
   CHECK(index >= 0 && index < cut.pieces_size()) << "the cut has the piece";
-  cache_.Get(PieceOf(point, cut.pieces(index)), Copying(env::On(loop_, done)));
+  const remote::BlockCache::Piece piece = PieceOf(point, cut.pieces(index));
+  const remote::BlockCache::Piece window = WindowOf(point, cut.pieces(index));
+  const auto copy = Copying(env::On(loop_, done));
+  const auto cut_out =
+      [=, this](const absl::StatusOr<remote::BlockCache::Held>& held) {
+        if (window.range.size == piece.range.size ||
+            (!held.ok() && CodeOf(held.status()) != ErrorCode::kCorruptRecord))
+          return copy(held);
+        if (held.ok()) {
+          const auto own = std::make_shared<const std::string>((*held)->substr(
+              piece.range.position - window.range.position, piece.range.size));
+          if (piece.is_intact(*own)) return copy(own);
+        }
+        // Only its own download can show that the piece is damaged.
+        cache_.Get(piece, copy);
+      };
+  cache_.Get(window, cut_out);
   for (int i = index + 1; i < std::min(cut.pieces_size(), index + kPiecesAhead);
        ++i)
-    cache_.TryGetAhead(PieceOf(point, cut.pieces(i)), nullptr);
+    cache_.TryGetAhead(WindowOf(point, cut.pieces(i)), nullptr);
 }
 
 void Archive::Download(const remote::BlockCache::Piece& piece,

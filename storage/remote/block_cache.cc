@@ -37,7 +37,7 @@ bool BlockCache::HasRoomAhead(int64_t cost) const {
 }
 
 BlockCache::Entry* BlockCache::Enqueue(Piece piece, bool ahead) {
-  Entry* const entry = &entries_[{piece.name, piece.range.position}];
+  Entry* const entry = &entries_[KeyOf(piece)];
   entry->piece = std::move(piece);
   entry->ahead = ahead;
   if (ahead) ahead_bytes_ += entry->Cost();
@@ -50,7 +50,7 @@ bool BlockCache::TryGetAhead(std::vector<Piece> pieces) {
   int64_t cost = 0;
   bool fits = true;
   for (Piece& piece : pieces) {
-    if (const auto known = entries_.find({piece.name, piece.range.position});
+    if (const auto known = entries_.find(KeyOf(piece));
         known != entries_.end()) {
       const Entry& entry = known->second;
       if (entry.loaded && entry.holders == 0)
@@ -73,7 +73,7 @@ bool BlockCache::Request(Piece piece, const Done& done, bool ahead) {
   Held held;
   {
     absl::MutexLock lock(&mutex_);
-    const auto found = entries_.find({piece.name, piece.range.position});
+    const auto found = entries_.find(KeyOf(piece));
     Entry* entry = found == entries_.end() ? nullptr : &found->second;
     if ((entry == nullptr || !entry->loaded) &&
         waiters_ >= options_.waiters_max / (ahead ? 2 : 1))
@@ -126,7 +126,7 @@ void BlockCache::Erase(Entry* entry) {
   if (entry->ahead) ahead_bytes_ -= entry->Cost();
   CHECK(idle_bytes_ >= 0 && idle_bytes_ <= bytes_ && ahead_bytes_ >= 0)
       << "each piece is counted once";
-  entries_.erase({entry->piece.name, entry->piece.range.position});
+  entries_.erase(KeyOf(entry->piece));
 }
 
 BlockCache::Entry* BlockCache::Admit() {

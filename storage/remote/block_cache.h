@@ -22,6 +22,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -76,7 +77,10 @@ class BlockCache {
   void SetBytesMax(int64_t bytes_max);
 
  private:
-  using Key = std::pair<std::string, int64_t>;
+  using Key = std::tuple<std::string, int64_t, int64_t>;
+  static Key KeyOf(const Piece& piece) {
+    return {piece.name, piece.range.position, piece.range.size};
+  }
   struct Entry {
     int64_t Cost() const { return piece.range.size + kOverheadBytes; }
 
