@@ -133,8 +133,13 @@ class StepRun : public std::enable_shared_from_this<StepRun> {
 
   void OnRead(absl::StatusOr<Batches> batches) {
     if (!batches.ok()) {
-      (peer_.has_value() ? outcome_.peers : outcome_.store)
-          .Update(batches.status());
+      (peer_.has_value() ? outcome_.peers : outcome_.store) = batches.status();
+      const Offset intact =
+          OffsetRangeOf(batches.status()).value_or(step_.range).end;
+      // The chunks after a damaged one are still of use.
+      if (!peer_.has_value() && remote::IsStoreDamage(batches.status()) &&
+          intact < step_.range.end)
+        return Abandon([this, intact] { Read(intact); });
       return Abandon([this] { TryNextPeer(); });
     }
     Charge(std::ssize(batches->bytes));

@@ -47,10 +47,11 @@ absl::StatusOr<RemoteAnswer> ReadLocalHistory(
     ASSIGN_OR_RETURN(range.begin,
                      BeginOfLastBytes(*log, range, call.bytes_max()));
   }
+  // After a gap, only a later batch shows that no records are missing.
   std::string buffer;
   ASSIGN_OR_RETURN(const log::ReadOutcome read,
-                   log->Read(range.begin, range.end, bytes_max, nullptr,
-                             [&buffer](size_t size) {
+                   log->Read(range.begin, partition.high_watermark(), bytes_max,
+                             nullptr, [&buffer](size_t size) {
                                buffer.resize(size);
                                return buffer.data();
                              }));

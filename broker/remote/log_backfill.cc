@@ -17,8 +17,7 @@ constexpr absl::Duration kMovePause = absl::Milliseconds(100);
 
 // It also applies while tiering ends, so that the disks need no more space.
 bool LimitsLocalRecords(const config::Tiering& tiering) {
-  return !tiering.compacts &&
-         (tiering.local_ms >= 0 || tiering.local_bytes >= 0);
+  return tiering.local_ms >= 0 || tiering.local_bytes >= 0;
 }
 
 }  // namespace
@@ -50,11 +49,10 @@ void LogBackfill::Tick(const image::ClusterImage& image,
   if (manifest == nullptr || manifest->end < start ||
       !remote.IsReachedBy(**log) || !HasPage(*manifest, start.Plus(-1)))
     return;
-  const Offset least = std::max(remote.start, manifest->start);
+  const Offset least = std::min(std::max(remote.start, manifest->start), start);
   plan_ = PlanBackfill(
       *manifest, page_.value_or(remote::ManifestEntries()),
-      ScopeOf(tiering,
-              {std::clamp(evicted_end, std::min(least, start), start), start},
+      ScopeOf(tiering, {std::clamp(evicted_end, least, start), start},
               facts.size_bytes));
   // Under such pressure, the records would soon be evicted again.
   if (LimitsLocalRecords(tiering) &&
@@ -98,15 +96,17 @@ bool LogBackfill::HasPage(const remote::Manifest& manifest, Offset offset) {
 BackfillScope LogBackfill::ScopeOf(const config::Tiering& tiering,
                                    OffsetRange absent,
                                    int64_t log_bytes) const {
-  const bool limited = LimitsLocalRecords(tiering);
-  const int64_t now_ms = context_->WallMs();
   BackfillScope scope{.absent = absent,
                       .log_bytes = log_bytes,
                       .step_bytes = kStepChunks * context_->sizes.chunk_bytes};
-  if (limited && tiering.local_ms >= 0) scope.now_ms = now_ms;
-  scope.kept =
-      KeptLocally(partition_->settings(), limited ? tiering.local_ms : -1,
-                  limited ? tiering.local_bytes : -1, now_ms);
+  // Otherwise only trims count. A chunk with old timestamps does not show that
+  // the earlier ones have expired.
+  if (LimitsLocalRecords(tiering)) {
+    const int64_t now_ms = context_->WallMs();
+    if (tiering.local_ms >= 0) scope.now_ms = now_ms;
+    scope.kept = KeptLocally(partition_->settings(), tiering.local_ms,
+                             tiering.local_bytes, now_ms);
+  }
   if (context_->disk != nullptr) {
     scope.step_bytes =
         std::min(scope.step_bytes, context_->disk->facts().total_bytes / 100);
@@ -135,7 +135,8 @@ void LogBackfill::Begin(const image::PartitionState& state,
   const int64_t bytes = plan_.step_bytes;
   if (const absl::Status space = CheckSpace(bytes, kDiskPercentMax);
       !space.ok())
-    return End(step.store_begin.has_value() ? space : absl::OkStatus());
+    return OnNoSpace(state,
+                     step.store_begin.has_value() ? space : absl::OkStatus());
   for (const BrokerId id : UnfencedBrokers(context_->image())) {
     if (id != context_->self &&
         std::count(state.replicas.begin(), state.replicas.end(), id) > 0)
@@ -154,6 +155,23 @@ void LogBackfill::Begin(const image::PartitionState& state,
             [limits = limits_, bytes] { limits->reserved_bytes -= bytes; });
         OnStep(tiering, step, outcome);
       });
+}
+
+void LogBackfill::OnNoSpace(const image::PartitionState& state,
+                            const absl::Status& why) {
+  if (why.ok() || !holds_move_ || !state.HasLeader()) return End(why);
+  // A move loses nothing if its target has as much as the leader.
+  RemoteCall call = replica_->CallFor(state.leader_epoch);
+  call.set_positions(true);
+  call.set_wants_refusal(true);
+  context_->Call(state.leader, call, 0,
+                 [this, self = shared_from_this(),
+                  why](const absl::StatusOr<RemoteAnswer>& answer) {
+                   if (answer.ok()) Accept(Offset(answer->local_start()));
+                   End(WithHint(why,
+                                "give the broker more space, or end the "
+                                "move with barnabas partition cancel"));
+                 });
 }
 
 void LogBackfill::OnStep(const config::Tiering& tiering,
@@ -176,8 +194,11 @@ void LogBackfill::OnStep(const config::Tiering& tiering,
   if (tiering.enabled) return End(outcome.store);
   const absl::Status waits = WithHint(
       outcome.store,
-      "repair the store; to give these records up, trim the topic or set its "
-      "local.retention.bytes to 0");
+      lacks ? absl::StrCat("put the object back; to give up its records and "
+                           "all earlier ones, trim the partition to offset ",
+                           start.value())
+            : "repair the store; to give up all records that no replica has, "
+              "set the topic's local.retention.bytes to 0");
   if (context_->access().ok()) return End(waits);
   // An outage must not count as the loss of the store, but a new store does.
   const auto end = [this, self = shared_from_this(), tiering, start, lacks,

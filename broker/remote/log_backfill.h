@@ -43,8 +43,8 @@ class LogBackfill : public std::enable_shared_from_this<LogBackfill> {
         limits_(limits),
         on_free_(std::move(on_free)) {}
 
-  // Begins what is due. `image` must have the partition. The present retention
-  // has evicted the records below `evicted_end`.
+  // Begins what is due. `image` must have the partition. It copies nothing
+  // below `evicted_end` from the store.
   void Tick(const image::ClusterImage& image, const config::Tiering& tiering,
             Offset evicted_end);
 
@@ -63,6 +63,7 @@ class LogBackfill : public std::enable_shared_from_this<LogBackfill> {
   absl::Status CheckSpace(int64_t bytes, int64_t percent) const;
   void Begin(const image::PartitionState& state, const config::Tiering& tiering,
              BackfillStep step);
+  void OnNoSpace(const image::PartitionState& state, const absl::Status& why);
   void OnStep(const config::Tiering& tiering, const BackfillStep& step,
               const BackfillOutcome& outcome);
   // The store can add nothing to the log, which begins at `start`.

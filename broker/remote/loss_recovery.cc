@@ -240,7 +240,8 @@ std::function<void(const absl::Status&)> LossRecovery::Finisher(
                       "point may have, because ",
                       why.message()),
          absl::StrCat("barnabas topic restore ", partition->topic(),
-                      " --at TIME --as NAME, with a time before the loss")});
+                      " --at TIME --as NAME, with a time before the loss; the "
+                      "broker may also have moved records to set-aside")});
   };
 }
 

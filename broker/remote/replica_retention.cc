@@ -115,11 +115,15 @@ void ReplicaRetention::BeginEviction(const image::PartitionState& state,
     if (eviction.early_bytes.has_value()) AskForUpload(state);
     permitted.Update(ProtectLastCopy(&eviction));
   }
-  if (!eviction.early_bytes.has_value()) {
+  if (tiering.HasLocalRetention()) {
     eviction.on_evicted = context_->On(
         [this, self = shared_from_this(), limits = limits_](Offset end) {
           if (limits == limits_) evicted_end_ = end;
         });
+  } else if (tiering.enabled) {
+    // The first segments may have old timestamps, and follow newer chunks.
+    evicted_end_ = partition_->RemoteExpiredEnd(replica_->copy().FirstPage());
+    eviction.limit = std::min(eviction.limit, evicted_end_);
   }
   const auto done = context_->On([this, self = shared_from_this(), permitted,
                                   early = eviction.early_bytes.has_value()](

@@ -36,7 +36,8 @@ class ReplicaRetention : public std::enable_shared_from_this<ReplicaRetention> {
   // `needed` on.
   void Tick(const image::ClusterImage& image, const config::Tiering& tiering,
             Offset needed);
-  // The present retention has evicted the records below this offset.
+  // The records below it were evicted or have expired under the present
+  // settings, so a backfill would only begin a cycle.
   Offset evicted_end() const { return evicted_end_; }
   // Answers an `expire` call. It trims only what has also expired here.
   void ConfirmExpiry(const RemoteCall& call, const archive::Done& done);

@@ -6,17 +6,21 @@
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/append_rules.h"
+#include "storage/log/batch_walk.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/log_files.h"
 #include "storage/log/producer_restore.h"
 #include "storage/log/producer_snapshot_codec.h"
+#include "storage/log/replacement_batches.h"
 #include "storage/log/roll_rule.h"
 #include "storage/log/segment_swap.h"
 #include "storage/record/batch_check.h"
 
 namespace barnabas::log {
 namespace {
+
+constexpr size_t kFirstSegmentWindow = 256 * kKiB;
 
 absl::Status PrefixDoesNotFit(const std::string& directory, Offset offset) {
   return MakeError(
@@ -49,7 +53,7 @@ absl::Status LogPrefix::Add(std::string_view batches,
     first = std::min(first, each.first);
   }
   const Offset from = next_;
-  for (record::BatchReader reader(batches); next_ < work_.range.end;) {
+  for (record::BatchReader reader(batches); next_ < work_.first->base();) {
     ASSIGN_OR_RETURN(const auto batch, reader.Next());
     if (!batch.has_value()) {
       return next_ > from ? absl::OkStatus()
@@ -58,6 +62,7 @@ absl::Status LogPrefix::Add(std::string_view batches,
     RETURN_IF_ERROR(AddBatch(*batch));
   }
   RETURN_IF_ERROR(CloseSegment());
+  RETURN_IF_ERROR(CheckFirstSegment());
   if (!parts_.empty()) RETURN_IF_ERROR(WriteSnapshots());
   complete_ = true;
   return absl::OkStatus();
@@ -67,14 +72,27 @@ absl::Status LogPrefix::AddBatch(const record::BatchView& batch) {
   ASSIGN_OR_RETURN(const record::BatchHeader header,
                    record::CheckBatch({&batch.bytes, 1}));
   // A trim may have moved the start into the first batch.
-  if (epochs_.entries().empty() && header.NextOffset() > next_)
+  if (bases_.empty() && header.NextOffset() > next_)
     next_ = std::min(next_, header.base_offset);
+  const Offset end = work_.first->base();
+  if (header.NextOffset() <= end) return Append(header, batch.bytes);
+  // Compaction leaves different gaps in the replicas, and a segment must end
+  // with a batch.
+  const bool has_gap = header.base_offset >= end || header.record_count == 0;
+  if (!has_gap) return PrefixDoesNotFit(work_.directory, header.base_offset);
+  const std::string rest = BuildEmptyBatch(
+      {next_, end},
+      bases_.empty() ? std::min(header.leader_epoch, work_.first_epoch)
+                     : epochs_.last(),
+      header.max_timestamp_ms);
+  return Append(*record::BatchHeader::Parse(rest), rest);
+}
+
+absl::Status LogPrefix::Append(const record::BatchHeader& header,
+                               std::string_view bytes) {
   RETURN_IF_ERROR(CheckFollows(header, next_, epochs_.last(), /*gaps=*/true));
   epochs_.Assign(header.leader_epoch, header.base_offset);
   const Offset begin = std::exchange(next_, header.NextOffset());
-  if (begin >= work_.first->base()) return Compare(batch);
-  if (next_ > work_.first->base())
-    return PrefixDoesNotFit(work_.directory, header.base_offset);
   if (open_ != nullptr &&
       MustRoll(*open_, header, work_.config, /*seed=*/0, work_.now_ms))
     RETURN_IF_ERROR(CloseSegment());
@@ -84,21 +102,23 @@ absl::Status LogPrefix::AddBatch(const record::BatchView& batch) {
                                           work_.now_ms, kCleanedSuffix));
   }
   if (header.HasProducer()) producers_.insert(header.producer_id);
-  return open_->Append(header, {batch.bytes}, work_.config.index_interval_bytes,
+  return open_->Append(header, {bytes}, work_.config.index_interval_bytes,
                        /*reserve_bytes_max=*/0);
 }
 
-absl::Status LogPrefix::Compare(const record::BatchView& batch) {
-  if (!compared_.has_value()) {
-    ASSIGN_OR_RETURN(compared_, work_.first->Locate(batch.header.base_offset));
+absl::Status LogPrefix::CheckFirstSegment() {
+  const Segment& first = *work_.first;
+  BatchWalk walk(first.file().get(), 0, first.size(), WalkDepth::kChecksums,
+                 kFirstSegmentWindow);
+  for (Offset next = first.base(); next < work_.range.end;) {
+    ASSIGN_OR_RETURN(const auto step, walk.Next());
+    if (!step.has_value()) return PrefixDoesNotFit(work_.directory, next);
+    const record::BatchHeader& header = step->header;
+    RETURN_IF_ERROR(CheckFollows(header, next, epochs_.last(), /*gaps=*/true));
+    epochs_.Assign(header.leader_epoch, header.base_offset);
+    next = header.NextOffset();
   }
-  std::string own(batch.bytes.size(), '\0');
-  ASSIGN_OR_RETURN(const size_t got, work_.first->file()->ReadAt(
-                                         *compared_, own.size(), own.data()));
-  *compared_ += std::ssize(own);
-  return got == own.size() && own == batch.bytes
-             ? absl::OkStatus()
-             : PrefixDoesNotFit(work_.directory, batch.header.base_offset);
+  return absl::OkStatus();
 }
 
 absl::Status LogPrefix::CloseSegment() {

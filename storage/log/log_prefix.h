@@ -40,6 +40,8 @@ class LogPrefix {
     OffsetRange range;
     // The first segment of the log. It may have batches below the log start.
     std::shared_ptr<Segment> first;
+    // That of the log start, or the highest one in an empty log.
+    LeaderEpoch first_epoch;
     std::optional<Offset> first_abort;
   };
   // A closed and synced segment.
@@ -70,8 +72,10 @@ class LogPrefix {
 
  private:
   absl::Status AddBatch(const record::BatchView& batch);
-  // Checks a batch that the first segment still has.
-  absl::Status Compare(const record::BatchView& batch);
+  absl::Status Append(const record::BatchHeader& header,
+                      std::string_view bytes);
+  // Checks its batches below the log start, and adds their epochs.
+  absl::Status CheckFirstSegment();
   absl::Status CloseSegment();
   absl::Status WriteSnapshots();
   absl::Status WriteSnapshotAt(Offset offset,
@@ -86,8 +90,6 @@ class LogPrefix {
   std::vector<Offset> bases_;
   std::vector<Part> parts_;
   std::vector<Offset> snapshots_;
-  // The position of the next batch in the first segment of the log.
-  std::optional<int64_t> compared_;
   EpochHistory epochs_;
   // The first offsets, by marker and producer.
   std::map<std::pair<Offset, ProducerId>, Offset> aborted_;

@@ -35,14 +35,16 @@ absl::StatusOr<std::unique_ptr<LogPrefix>> SegmentedLog::StartPrefix(
   RETURN_IF_ERROR(shut_);
   if (begin >= facts().log_start)
     return PrefixMustWait(options_.directory, "has these records already");
-  return std::make_unique<LogPrefix>(
-      LogPrefix::Work{.files = options_.files,
-                      .directory = options_.directory,
-                      .config = config_,
-                      .now_ms = options_.clock->WallMs(),
-                      .range = {begin, facts().log_start},
-                      .first = Segments().front(),
-                      .first_abort = producers_.first_abort()});
+  return std::make_unique<LogPrefix>(LogPrefix::Work{
+      .files = options_.files,
+      .directory = options_.directory,
+      .config = config_,
+      .now_ms = options_.clock->WallMs(),
+      .range = {begin, facts().log_start},
+      .first = Segments().front(),
+      .first_epoch =
+          EpochAt(facts().log_start).value_or(LeaderEpoch(INT32_MAX)),
+      .first_abort = producers_.first_abort()});
 }
 
 absl::Status SegmentedLog::Prepend(const LogPrefix& prefix, Offset committed) {

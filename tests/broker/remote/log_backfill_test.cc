@@ -68,6 +68,27 @@ TEST_F(LogBackfillTest, EvictedRecordsAreNotCopiedAgain) {
   EXPECT_EQ(plan.CountOf(support::FileAction::kRename), renames);
 }
 
+TEST_F(LogBackfillTest, AChunkWithOldTimestampsHidesNoEarlierOne) {
+  cluster_.ProduceAt(1, /*ticket=*/100, clock_.WallMs() - 30 * kDayMs);
+  RunSeconds(2);
+  ProduceAndRun(2);
+  bytes_ = cluster_.BytesOf(1);
+  Evict();
+  RemoveLocalRetention();
+  TurnTieringOff();
+  ExpectAllRecordsWithoutTheStore();
+}
+
+TEST_F(LogBackfillTest, TheChunksAfterALostOneAreCopied) {
+  Evict();
+  objects().erase(
+      cluster_.PartitionOn(1)->tier().manifest()->chunks.at(1).object.NameIn(
+          cluster_.key()));
+  RemoveLocalRetention();
+  EXPECT_EQ(cluster_.FactsOf(2).log_start, Offset(10));
+  EXPECT_THAT(FindingsOf(2), HasSubstr("the backfill of t:0 is delayed"));
+}
+
 TEST_F(LogBackfillTest, AStallIsAFindingThatEnds) {
   Evict();
   faults_[2].refuses_reads = faults_[1].refuses_reads = true;

@@ -529,6 +529,12 @@ std::set<std::string> CopyingCluster::KeysOn(int32_t broker) const {
   return keys;
 }
 
+void CopyingCluster::ProduceAt(int32_t broker, uint64_t ticket,
+                               int64_t timestamp_ms) {
+  Send(broker, ticket, v1::ACKS_ALL,
+       support::BatchOf({{timestamp_ms, "key", "value", {}}}));
+}
+
 void CopyingCluster::ProduceKeyed(int32_t broker, uint64_t ticket,
                                   const std::string& key,
                                   const std::optional<std::string>& value) {

@@ -98,6 +98,8 @@ class CopyingCluster {
 
   // Sends a batch of five records to a broker.
   void Produce(int32_t broker, uint64_t ticket, v1::Acks acks = v1::ACKS_ALL);
+  // Sends one record with this timestamp.
+  void ProduceAt(int32_t broker, uint64_t ticket, int64_t timestamp_ms);
   // Sends one record, or a tombstone.
   void ProduceKeyed(int32_t broker, uint64_t ticket, const std::string& key,
                     const std::optional<std::string>& value);

@@ -288,12 +288,26 @@ TEST(LogPrefixTest, APrefixWaitsUntilItsMarkersAreCommitted) {
             ErrorCode::kOverloaded);
 }
 
-TEST(LogPrefixTest, BatchesThatSkipTheStartOfTheLogAreRefused) {
+TEST(LogPrefixTest, AGapOfAnotherReplicaMayReachIntoTheLog) {
   PrefixWorld world(1);
   ASSERT_OK(world.Begin(70, /*evicts=*/false));
   ASSERT_OK_AND_ASSIGN(const auto prefix,
                        world.log().cleaning().StartPrefix(Offset(0)));
-  EXPECT_EQ(CodeOf(prefix->Add(world.batches()[70].bytes, {})),
+  ASSERT_OK(prefix->Add(world.batches()[0].bytes, {}));
+  ASSERT_OK(prefix->Add(world.batches()[71].bytes, {}));
+  ASSERT_OK(world.log().cleaning().Prepend(*prefix, Offset(INT64_MAX)));
+  ASSERT_OK_AND_ASSIGN(const auto batches, ReadAll(world.log()));
+  EXPECT_EQ(batches.at(0), world.batches()[0]);
+  EXPECT_EQ(batches.at(2), world.batches()[70]);
+}
+
+TEST(LogPrefixTest, ABatchWithRecordsOfTheLogIsRefused) {
+  PrefixWorld world(1);
+  ASSERT_OK(world.Begin(70, /*evicts=*/false));
+  ASSERT_OK(world.log().Restart(Offset(1), Offset(0)));
+  ASSERT_OK_AND_ASSIGN(const auto prefix,
+                       world.log().cleaning().StartPrefix(Offset(0)));
+  EXPECT_EQ(CodeOf(prefix->Add(world.batches()[0].bytes, {})),
             ErrorCode::kInvalidRecord);
 }
 
