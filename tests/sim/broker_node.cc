@@ -558,6 +558,13 @@ void BrokerNode::CheckEvictions() {
     // A log that begins anew at the remote end also gets another end.
     if (now.log_start <= before.log_start || now.log_end != before.log_end)
       continue;
+    // It keeps its end if that was the remote end, but the leader could not
+    // compare its last batch.
+    const image::ClusterImage image = table().image();
+    const image::PartitionState* state = image.FindPartition(partition->key());
+    if (now.log_start == now.log_end && state != nullptr &&
+        std::count(state->isr.begin(), state->isr.end(), id_) == 0)
+      continue;
     // After a trim, the records below the start are not in the store either.
     const broker::RemoteRange remote = partition->remote();
     if (now.log_start <= remote.start || now.log_start > remote.end) continue;

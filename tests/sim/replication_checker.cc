@@ -201,9 +201,13 @@ void ReplicationChecker::CheckMembers(const Tracked& tracked) {
     for (const BrokerId id : *members) {
       const auto log = LogOf(id, tracked);
       if (log == nullptr || id == tracked.wrong) continue;
-      // An election may have chosen it because of a wrong log.
-      if (id == state->leader && !tracked.leaders.contains(state->leader_epoch))
-        continue;
+      // An election may have chosen it because of a wrong log, or may have made
+      // it eligible because it equals that log.
+      const bool is_chosen =
+          id == state->leader ||
+          (members == &state->elr && tracked.wrong != kNoBroker &&
+           state->leader == tracked.wrong);
+      if (is_chosen && !tracked.leaders.contains(state->leader_epoch)) continue;
       if (tracked.misled) continue;
       const Offset end = log->facts().log_end;
       if (end >= tracked.committed_end) continue;
