@@ -308,6 +308,9 @@ void SavedPoint::Append(const SharedReading& reading,
                         const UncommittedBatches& uncommitted) {
   if (reading->bytes > 0 && reading->bytes + std::ssize(batches) > kReadBytes)
     return reading->End();
+  // A growing string would copy the earlier blocks again.
+  if (std::ssize(batches) >= kReadBytes / 8)
+    reading->response.mutable_batches()->reserve(kReadBytes);
   const Offset before = reading->next();
   const absl::Status appended =
       uncommitted.AppendOthers(batches, &reading->response);

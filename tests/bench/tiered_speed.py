@@ -13,6 +13,7 @@ import functools
 import itertools
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -44,6 +45,24 @@ def timed(function, *arguments):
     begin = time.monotonic()
     function(*arguments)
     return time.monotonic() - begin
+
+
+def timed_produce(nodes, topic, records):
+    return timed(subprocess.check_output, [
+        'barnabas', '-b', nodes.bootstrap(), 'bench', 'produce', topic, '-q',
+        '--size', str(SIZE), '--records', str(records)])
+
+
+def peak_mib(command):
+    """Waits for the process. ru_maxrss would include the memory of this one."""
+    peak_kib = 0
+    while True:
+        status = pathlib.Path(f'/proc/{command.pid}/status').read_text()
+        for found in re.findall(r'VmHWM:\s*(\d+)', status):
+            peak_kib = int(found)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            assert command.wait(0.02) == 0, f'{command.args} has failed'
+            return peak_kib / 1024
 
 
 def bytes_in(paths):
@@ -239,9 +258,7 @@ class Bench(contextlib.ExitStack):
         with self._barnabas('remote.point.interval.ms=5s') as (_, nodes):
             nodes.cli(f'topic create lost -p 6 -r {replicas} {flags(EVICTS)}')
             machine.settle()
-            seconds = timed(subprocess.check_output, [
-                'barnabas', '-b', nodes.bootstrap(), 'bench', 'produce', 'lost',
-                '-q', '--size', str(SIZE), '--records', str(records)])
+            seconds = timed_produce(nodes, 'lost', records)
             nodes.await_eviction('lost')
             nodes.await_point()
             nodes.cli('topic delete lost --yes')
@@ -254,15 +271,24 @@ class Bench(contextlib.ExitStack):
                 seconds = timed(nodes.cli, 'topic restore lost')
             return self.records / 1024 / seconds
 
+    def topic_plain(self, side):
+        """Neither side uploads, which a fast producer leaves for later."""
+        with self._deleted_topic(self.records, 3) as (nodes, _):
+            if side == 'produce':
+                nodes.cli(f'topic create plain -p 6 -r 3 {flags([])}')
+            machine.settle()
+            return self.records / 1024 / (
+                timed_produce(nodes, 'plain', self.records)
+                if side == 'produce' else timed(
+                    nodes.cli,
+                    'topic restore lost -c remote.storage.enable=false'))
+
     def topic_memory(self, side):
         records = self.replica_records // (1 if side == 'long' else 10)
         with self._deleted_topic(records, 1) as (nodes, _):
-            command = subprocess.Popen(
+            return peak_mib(subprocess.Popen(
                 ['barnabas', '-b', nodes.bootstrap(), 'topic', 'restore',
-                 'lost', '-q'], stdout=subprocess.DEVNULL)
-            _, status, usage = os.wait4(command.pid, 0)
-            assert status == 0, 'topic restore has failed'
-            return usage.ru_maxrss / 1024
+                 'lost', '-q'], stdout=subprocess.DEVNULL))
 
 
 _BOTH = ('barnabas', 'kafka')
@@ -279,6 +305,8 @@ ROWS = {
     'replica': (Bench.replica, ('tiered', 'plain'), Aim('s', 0.05, False)),
     'restore': (Bench.restore, ('long', 'short'), Aim('s', 1.5, False)),
     'topic-rate': (Bench.topic_rate, ('restore', 'produce'), Aim('MiB/s', 0.5)),
+    'topic-plain': (Bench.topic_plain, ('restore', 'produce'),
+                    Aim('MiB/s', 0.5)),
     'topic-memory': (Bench.topic_memory, ('long', 'short'),
                      Aim('MiB', 1.2, False)),
     's3-1': (Bench.s3, ('barnabas', 'curl'), Aim('MiB/s', 0.7), 1),

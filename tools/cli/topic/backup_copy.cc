@@ -8,6 +8,7 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/allocator.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/output/progress.h"
 #include "tools/mirror/batch_conversion.h"
@@ -19,6 +20,8 @@ constexpr absl::Duration kCopyPatience = absl::Minutes(1);
 constexpr absl::Duration kCopyRetryDelay = absl::Milliseconds(100);
 // A longer wait is named on stderr.
 constexpr absl::Duration kCopyDelayReported = absl::Seconds(5);
+
+constexpr int kWaitsPerTrim = 5;
 
 bool EndsTheCopy(const absl::Status& status) {
   const ErrorCode code = CodeOf(status);
@@ -52,9 +55,12 @@ absl::Status BackupCopy::Run() {
   for (std::future<absl::Status>& each : threads)
     each = std::async(std::launch::async, &BackupCopy::CopyPartitions, this);
   absl::Status status;
+  int64_t waits = 0;
   for (std::future<absl::Status>& each : threads) {
     while (each.wait_for(std::chrono::milliseconds(100)) !=
            std::future_status::ready) {
+      // The threads free each other's buffers, so their arenas keep growing.
+      if (++waits % kWaitsPerTrim == 0) env::TrimAllocator();
       const absl::MutexLock lock(&output_);
       progress.Update(session.clock().Monotonic(), copied_offsets_);
     }
