@@ -77,7 +77,7 @@ class StepRun : public std::enable_shared_from_this<StepRun> {
   }
 
   void ReadStore(Offset from) {
-    // The timer must not keep the step alive.
+    // Only the first of the two callbacks continues the step.
     const auto waiting =
         std::make_shared<std::shared_ptr<StepRun>>(shared_from_this());
     const env::TimerId timer =
@@ -150,12 +150,13 @@ class StepRun : public std::enable_shared_from_this<StepRun> {
 
   absl::Status StartPrefix() {
     return partition_->RunOnReplica(
-        [this](const PartitionSettings&, Offset, log::PartitionLog* log) {
+        [this](const PartitionSettings&, Offset,
+               log::PartitionLog* log) -> absl::Status {
           if (log->facts().log_start != step_.range.end)
             return NotYet("the start of the log has moved");
-          auto prefix = log->cleaning().StartPrefix(batches_.begin);
-          if (prefix.ok()) prefix_ = *std::move(prefix);
-          return prefix.status();
+          ASSIGN_OR_RETURN(prefix_,
+                           log->cleaning().StartPrefix(batches_.begin));
+          return absl::OkStatus();
         });
   }
 

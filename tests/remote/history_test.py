@@ -116,10 +116,17 @@ class FaultsTest(SharedCluster):
     def test_a_trim_reaches_followers_that_have_evicted_less(self):
         nodes = self.nodes
         nodes.cli(f'topic create uneven -p 1 -r 1 {EVICTING} -c segment.ms=1s')
-        nodes.run('seq 3 | barnabas produce uneven')
+
+        # No backfill copies records whose timestamps lie in the future.
+        def produce(first, last):
+            nodes.cli('produce uneven -f json', feed='\n'.join(json.dumps({
+                'value': each, 'timestampMs': clients.now_ms() + 1_800_000})
+                for each in numbers(first, last)))
+
+        produce(1, 3)
         nodes.await_eviction('uneven')
         nodes.cli('topic alter uneven -c local.retention.ms=1d --yes')
-        nodes.run('seq 4 9 | barnabas produce uneven')
+        produce(4, 9)
         nodes.wait_for('a chunk', lambda: '9' == nodes.partitions(
             'uneven')[0].get('remoteEnd'))
         old = nodes.partitions('uneven')[0]['partition']['leader']
@@ -192,7 +199,9 @@ class FaultsTest(SharedCluster):
         nodes.await_finding('REMOTE_DAMAGED.*topic damage')
         self.store.put(name, chunk)
         nodes.await_health()
-        self.assertEqual(numbers(1, 1001), nodes.lines('damage'))
+        # Readers get the error of the queue's last download for a second.
+        nodes.wait_for('the records', lambda: numbers(1, 1001) == nodes.cli(
+            'consume damage -o start -e', check=False).split())
         self.assertEqual([], nodes.lines('dlq.patient'))
         nodes.cli('queue delete patient --yes')
 

@@ -37,6 +37,7 @@ class AgentFixture::Node final : public object::ObjectStore,
                 .pause = [](absl::Duration, const auto& paused) { paused(); },
                 .saved = [this] { return cluster_.image(); },
                 .clock = &watch_,
+                .disk = &disk_,
                 .files = cluster_.FilesOf(id),
                 .data_dir = "d",
                 .registry = &registry_,
@@ -47,6 +48,7 @@ class AgentFixture::Node final : public object::ObjectStore,
   }
 
   RemoteAgent& agent() { return agent_; }
+  DiskGuard& disk() { return disk_; }
 
   void Put(const std::string& name, std::string bytes,
            ObjectStore::Done done) override {
@@ -157,6 +159,7 @@ class AgentFixture::Node final : public object::ObjectStore,
 
   env::Registry registry_;
   ClockWatch watch_;
+  DiskGuard disk_;
   PeerRouter router_;
   RemoteAgent agent_;
 };
@@ -169,6 +172,7 @@ AgentFixture::AgentFixture() {
   for (const int32_t id : {1, 2}) {
     faults_[id].prefix = uploads_;
     nodes_[id] = std::make_unique<Node>(this, id);
+    SetDiskUse(id, 0);
   }
   RunSeconds(3);
 }
@@ -194,6 +198,10 @@ void AgentFixture::SetReplicas(const std::vector<int32_t>& replicas,
     change.mutable_adding()->Assign(adding.begin(), adding.end());
   });
   RunSeconds(15);
+}
+
+void AgentFixture::SetDiskUse(int32_t broker, int percent) {
+  nodes_.at(broker)->disk().Measured({100 * kMiB, (100 - percent) * kMiB}, {});
 }
 
 int64_t AgentFixture::Stored(const std::string& prefix) const {

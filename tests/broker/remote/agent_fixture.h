@@ -56,6 +56,8 @@ class AgentFixture : public testing::Test {
   void ProduceAndRun(int seconds);
   void SetReplicas(const std::vector<int32_t>& replicas,
                    const std::vector<int32_t>& adding = {});
+  // Sets the share of the disk that the agent sees in use.
+  void SetDiskUse(int32_t broker, int percent);
   // Count the objects with `prefix` that exist, or that were ever sent.
   int64_t Stored(const std::string& prefix) const;
   int64_t Sent(const std::string& prefix) const;

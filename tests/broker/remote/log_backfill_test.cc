@@ -89,6 +89,38 @@ TEST_F(LogBackfillTest, TheChunksAfterALostOneAreCopied) {
   EXPECT_THAT(FindingsOf(2), HasSubstr("the backfill of t:0 is delayed"));
 }
 
+TEST_F(LogBackfillTest, RecordsThatWereEvictedEarlyAreNotCopiedAgain) {
+  Evict();
+  cluster_.SetTopic("local.retention.ms", "86400000");
+  RunSeconds(5);
+  ASSERT_EQ(cluster_.FactsOf(2).log_start, Offset(0));
+  SetDiskUse(2, 85);
+  RunSeconds(5);
+  SetDiskUse(2, 30);
+  RunSeconds(20);
+  EXPECT_EQ(cluster_.FactsOf(2).log_start, Offset(15));
+}
+
+TEST_F(LogBackfillTest, ItWaitsForSpace) {
+  Evict();
+  SetDiskUse(2, 95);
+  RemoveLocalRetention();
+  EXPECT_THAT(FindingsOf(2), HasSubstr("more than 90 % of the disk"));
+  SetDiskUse(2, 85);
+  RunSeconds(15);
+  EXPECT_EQ(cluster_.BytesOf(2), bytes_);
+}
+
+TEST_F(LogBackfillTest, AMoveEndsIfItsTargetHasAsMuchAsTheLeader) {
+  SetReplicas({1});
+  Evict();
+  SetDiskUse(1, 95);
+  SetDiskUse(2, 95);
+  RemoveLocalRetention();
+  SetReplicas({1, 2}, {2});
+  EXPECT_EQ(cluster_.state().isr.size(), 2);
+}
+
 TEST_F(LogBackfillTest, AStallIsAFindingThatEnds) {
   Evict();
   faults_[2].refuses_reads = faults_[1].refuses_reads = true;
