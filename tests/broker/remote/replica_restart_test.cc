@@ -37,7 +37,8 @@ class ReplicaRestartTest : public AgentFixture {
 
 TEST_F(ReplicaRestartTest, AMoveCopiesUploadedRecords) {
   Upload();
-  faults_[2].away = true;
+  // No backfill could bring them later.
+  faults_[2].away = faults_[1].is_old = true;
   SetReplicas({1, 2}, {2});
   ExpectInSyncFrom(0);
 }
