@@ -27,7 +27,7 @@ struct BackfillPlan {
   // The log should begin here, and lacks about so many bytes for that.
   Offset wanted;
   int64_t bytes = 0;
-  // The same for the next step.
+  // The next step begins here, and copies about so many bytes.
   Offset step;
   int64_t step_bytes = 0;
 };

@@ -3,7 +3,7 @@
 //
 // It decides on the work for the log, and LogRestore runs that. A shorter log
 // that the pieces do not continue is set aside. If the store is away for
-// kPatience, or a piece is damaged, the leader serves without the rest, and a
+// 30 seconds, or a piece is damaged, the leader serves without the rest, and a
 // loss is reported. It runs on the loop of the context.
 #ifndef BARNABAS_BROKER_REMOTE_LOSS_RECOVERY_H_
 #define BARNABAS_BROKER_REMOTE_LOSS_RECOVERY_H_

@@ -40,7 +40,7 @@ class LogPrefix {
     OffsetRange range;
     // The first segment of the log. It may have batches below the log start.
     std::shared_ptr<Segment> first;
-    // That of the log start, or the highest one in an empty log.
+    // This is the epoch at the log start, or INT32_MAX if the log is empty.
     LeaderEpoch first_epoch;
     std::optional<Offset> first_abort;
   };
@@ -86,14 +86,14 @@ class LogPrefix {
   Offset next_;
   bool complete_ = false;
   std::shared_ptr<Segment> open_;
-  // Of all segments that may have files.
+  // The segments with these base offsets may have files.
   std::vector<Offset> bases_;
   std::vector<Part> parts_;
   std::vector<Offset> snapshots_;
   EpochHistory epochs_;
   // The first offsets, by marker and producer.
   std::map<std::pair<Offset, ProducerId>, Offset> aborted_;
-  // Those with a batch in the new segments.
+  // These producers have a batch in the new segments.
   std::set<ProducerId> producers_;
 };
 

@@ -326,7 +326,7 @@ class PartitionLog {
 
   // Returns the size of the batches from `offset` on. Thread-safe.
   virtual absl::StatusOr<int64_t> SizeFrom(Offset offset) const = 0;
-  // The same without the batches from `range.end` on.
+  // Returns the size of the batches in `range`. Thread-safe.
   virtual absl::StatusOr<int64_t> SizeWithin(OffsetRange range) const = 0;
 
   // Returns the largest epoch up to `epoch` and its end offset, or nullopt if
