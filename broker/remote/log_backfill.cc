@@ -192,22 +192,16 @@ void LogBackfill::OnStep(const config::Tiering& tiering,
   // No move can keep records that neither the store nor a replica has.
   if (lacks && outcome.peers.ok()) Accept(start);
   if (tiering.enabled) return End(outcome.store);
-  const absl::Status waits = WithHint(
+  // An empty store may be a folder that is not mounted, so only the operator
+  // can give up its records.
+  End(WithHint(
       outcome.store,
-      lacks ? absl::StrCat("put the object back; to give up its records and "
-                           "all earlier ones, trim the partition to offset ",
-                           start.value())
-            : "repair the store; to give up all records that no replica has, "
-              "set the topic's local.retention.bytes to 0");
-  if (context_->access().ok()) return End(waits);
-  // An outage must not count as the loss of the store, but a new store does.
-  const auto end = [this, self = shared_from_this(), tiering, start, lacks,
-                    waits](const object::Download& identity) {
-    if (!identity.ok() || (identity->has_value() && !lacks)) return End(waits);
-    Settle(tiering, start);
-    End(absl::OkStatus());
-  };
-  context_->store->Get(object::kIdentityName, {0, 1}, context_->On(end));
+      lacks && context_->access().ok()
+          ? absl::StrCat("put the object back; to give up its records and "
+                         "all earlier ones, trim the partition to offset ",
+                         start.value())
+          : "repair the store; to give up all records that no replica has, "
+            "set the topic's local.retention.bytes to 0"));
 }
 
 void LogBackfill::Settle(const config::Tiering& tiering, Offset start) {

@@ -54,6 +54,15 @@ class AgentFixture : public testing::Test {
   void RunSeconds(int seconds) { cluster_.RunFor(absl::Seconds(seconds)); }
   // Produces five records on the leader, and then lets time pass.
   void ProduceAndRun(int seconds);
+  void Evict() {
+    cluster_.SetTopic("local.retention.ms", "1000");
+    RunSeconds(10);
+  }
+  void TurnTieringOff() {
+    cluster_.SetTopic("remote.log.delete.on.disable", "true");
+    cluster_.SetTopic("remote.storage.enable", "false");
+    RunSeconds(30);
+  }
   void SetReplicas(const std::vector<int32_t>& replicas,
                    const std::vector<int32_t>& adding = {});
   // Sets the share of the disk that the agent sees in use.

@@ -16,10 +16,6 @@ class LogBackfillTest : public AgentFixture {
     bytes_ = cluster_.BytesOf(1);
   }
 
-  void Evict() {
-    cluster_.SetTopic("local.retention.ms", "1000");
-    RunSeconds(10);
-  }
   // Only the leader can evict.
   void EvictOnTheLeader() {
     faults_[2].away = true;
@@ -31,11 +27,6 @@ class LogBackfillTest : public AgentFixture {
   void RemoveLocalRetention() {
     cluster_.SetTopic("local.retention.ms", "-2");
     RunSeconds(20);
-  }
-  void TurnTieringOff() {
-    cluster_.SetTopic("remote.log.delete.on.disable", "true");
-    cluster_.SetTopic("remote.storage.enable", "false");
-    RunSeconds(30);
   }
   void ExpectAllRecordsWithoutTheStore() {
     EXPECT_EQ(RemoteEnd(), 0);
@@ -157,11 +148,25 @@ TEST_F(LogBackfillTest, TheEndOfTieringWaitsForAStoreThatIsAway) {
   ExpectAllRecordsWithoutTheStore();
 }
 
-TEST_F(LogBackfillTest, TheEndOfTieringDoesNotWaitForALostStore) {
+TEST_F(LogBackfillTest, TheEndOfTieringWaitsForAFolderThatIsNotMounted) {
+  Evict();
+  const auto unmounted = std::exchange(objects(), {});
+  RemoveLocalRetention();
+  TurnTieringOff();
+  EXPECT_THAT(FindingsOf(1), HasSubstr("the end of tiering of t:0"));
+  objects() = unmounted;
+  RunSeconds(30);
+  ExpectAllRecordsWithoutTheStore();
+}
+
+TEST_F(LogBackfillTest, TheOperatorCanGiveUpALostStore) {
   Evict();
   objects().clear();
   RemoveLocalRetention();
   TurnTieringOff();
+  EXPECT_THAT(FindingsOf(2), HasSubstr("the backfill of t:0 is delayed"));
+  cluster_.SetTopic("local.retention.bytes", "0");
+  RunSeconds(30);
   EXPECT_EQ(cluster_.state().log_start, Offset(15));
   EXPECT_EQ(RemoteEnd(), 0);
 }

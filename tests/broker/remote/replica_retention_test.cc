@@ -10,16 +10,6 @@ using testing::HasSubstr;
 class ReplicaRetentionTest : public AgentFixture {
  protected:
   ReplicaRetentionTest() { ProduceAndRun(2); }
-
-  void Evict() {
-    cluster_.SetTopic("local.retention.ms", "1000");
-    RunSeconds(10);
-  }
-  void TurnTieringOff() {
-    cluster_.SetTopic("remote.log.delete.on.disable", "true");
-    cluster_.SetTopic("remote.storage.enable", "false");
-    RunSeconds(10);
-  }
 };
 
 TEST_F(ReplicaRetentionTest, EvictsOnlyCommittedChunks) {
