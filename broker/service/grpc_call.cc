@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <string>
 
+#include "broker/partition/pending_download.h"
 #include "storage/env/system_clock.h"
 
 namespace barnabas::broker {
@@ -20,6 +21,10 @@ absl::Duration DeadlineOf(const BrokerContext& context,
   const absl::Duration left = TimeLeft(call);
   const absl::Duration margin = std::min(left / 10, absl::Milliseconds(500));
   return context.clock->Monotonic() + std::min(timeout, left - margin);
+}
+
+absl::Duration DownloadTimeoutOf(const grpc::CallbackServerContext& call) {
+  return std::min(kDownloadTimeout, TimeLeft(call) * 0.8);
 }
 
 }  // namespace barnabas::broker

@@ -27,6 +27,10 @@ absl::Duration DeadlineOf(const BrokerContext& context,
                           const grpc::CallbackServerContext& call,
                           absl::Duration timeout);
 
+// How long a call may wait for the object store, so that the client learns the
+// cause before any deadline has passed.
+absl::Duration DownloadTimeoutOf(const grpc::CallbackServerContext& call);
+
 // Returns the callback that ends a unary call with its result.
 template <typename Response>
 ResultCallback<Response> FinishWith(const BrokerContext& context,

@@ -36,6 +36,7 @@ void AddFollowers(const image::ClusterImage& image, Partition& partition,
 template <auto LookUp, typename Request, typename Response>
 void LookUpOnReadingLoop(const ServiceContext* context,
                          const access::Caller& caller, Request request,
+                         absl::Duration timeout,
                          const ResultCallback<Response>& done) {
   const auto attempt = [context, caller, request = std::move(request),
                         done](bool may_wait) -> SharedDownload {
@@ -48,8 +49,8 @@ void LookUpOnReadingLoop(const ServiceContext* context,
     return nullptr;
   };
   env::EventLoop* const loop = context->reading->At(context->streams->NewId());
-  const bool taken = loop->Post(
-      [loop, attempt] { RunWithDownloads(loop, kDownloadTimeout, attempt); });
+  const bool taken =
+      loop->Post([=] { RunWithDownloads(loop, timeout, attempt); });
   if (taken) return;
   done(MakeError(ErrorCode::kOverloaded, "the broker is overloaded",
                  "try again later"));
@@ -57,12 +58,12 @@ void LookUpOnReadingLoop(const ServiceContext* context,
 
 void ListOffsetsHere(const ServiceContext* context,
                      const access::Caller& caller,
-                     v1::ListOffsetsRequest request,
+                     v1::ListOffsetsRequest request, absl::Duration timeout,
                      const ResultCallback<v1::ListOffsetsResponse>& done) {
   if (!request.positions().empty()) {
     if (!request.include_followers())
-      return LookUpOnReadingLoop<&ListOffsets>(context, caller,
-                                               std::move(request), done);
+      return LookUpOnReadingLoop<&ListOffsets>(
+          context, caller, std::move(request), timeout, done);
     return done(
         MakeError(ErrorCode::kInvalidRequest,
                   "the request has both positions and include_followers",
@@ -101,8 +102,9 @@ grpc::ServerUnaryReactor* StartLookup(const ServiceContext* context,
   RouteLookup<Request, Response>(
       context, caller, request,
       DeadlineOf(*context, *call, RoutedCall::kPatience),
-      [=](Request part, const ResultCallback<Response>& done) {
-        here(context, caller, std::move(part), done);
+      [=, timeout = DownloadTimeoutOf(*call)](
+          Request part, const ResultCallback<Response>& done) {
+        here(context, caller, std::move(part), timeout, done);
         return CancelCall();
       },
       FinishWith(*context, reactor, response));

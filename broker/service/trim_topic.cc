@@ -23,18 +23,18 @@ absl::Status CheckPlace(const v1::Position& to) {
                    "set `to` to an offset, a time or the end");
 }
 
-void TrimPart(env::EventLoop* loop, const TrimCall::Part& part) {
-  RunWithDownloads(
-      loop, kDownloadTimeout, [part](bool may_wait) -> SharedDownload {
-        const v1::Position& to = part.request().to();
-        if (may_wait && to.has_timestamp_ms()) {
-          const auto target = ResolvePosition(*part.partition, to, to);
-          if (target.download() != nullptr) return target.download();
-        }
-        TrimPartition(part.partition, part.request(), part.entry,
-                      [part](const absl::Status& status) { part.Set(status); });
-        return nullptr;
-      });
+void TrimPart(env::EventLoop* loop, absl::Duration timeout,
+              const TrimCall::Part& part) {
+  RunWithDownloads(loop, timeout, [part](bool may_wait) -> SharedDownload {
+    const v1::Position& to = part.request().to();
+    if (may_wait && to.has_timestamp_ms()) {
+      const auto target = ResolvePosition(*part.partition, to, to);
+      if (target.download() != nullptr) return target.download();
+    }
+    TrimPartition(part.partition, part.request(), part.entry,
+                  [part](const absl::Status& status) { part.Set(status); });
+    return nullptr;
+  });
 }
 
 }  // namespace
@@ -46,7 +46,8 @@ grpc::ServerUnaryReactor* TrimTopic(const ServiceContext* context,
   const absl::Status checked = CheckPlace(request->to());
   if (checked.ok()) {
     return TrimCall::Begin(context, call, request, response,
-                           std::bind_front(TrimPart, context->reading->At(0)));
+                           std::bind_front(TrimPart, context->reading->At(0),
+                                           DownloadTimeoutOf(*call)));
   }
   grpc::ServerUnaryReactor* reactor = call->DefaultReactor();
   reactor->Finish(rpc::ToGrpc(checked));

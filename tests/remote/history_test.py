@@ -233,8 +233,11 @@ class FaultsTest(SharedCluster):
                 """[{"begin": {"start": true}}]}' 2>&1""")
         with self.store.hanging(names):
             self.assertIn('being downloaded', self.nodes.cli(poll, check=False))
-            self.assertIn('being downloaded', self.nodes.cli(
-                'consume hanging -o start --timeout 1s 2>&1', check=False))
+            for words in ('consume hanging -o start',
+                          'consume hanging -o @2020-01-01T00:00:00Z',
+                          'topic trim hanging --to @2020-01-01T00:00:00Z -y'):
+                self.assertIn('being downloaded', self.nodes.cli(
+                    f'{words} --timeout 2s 2>&1', check=False), words)
         self.nodes.wait_for('records', lambda: '"records"' in self.nodes.cli(
             poll, check=False))
 

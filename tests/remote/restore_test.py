@@ -320,6 +320,17 @@ class RestoreTest(unittest.TestCase):
         self.old.cli('produce notes', feed='fenced\n')
         self.old.await_finding('REMOTE_FOREIGN')
 
+    def test_a_list_of_points_does_not_wait_for_a_silent_store(self):
+        server = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+        keys = self.old.folder / 'silent-keys'
+        keys.write_text('aws_access_key_id = a\naws_secret_access_key = b\n')
+        nodes = self.enterContext(Nodes({
+            'url': 's3://silent', 'credentials': f'file:{keys}',
+            'endpoint': f'http://127.0.0.1:{server.getsockname()[1]}'}))
+        self.assertIn('has not answered in time', self.old.cli(
+            f'remote points --config {nodes.node_file(100)} --timeout 1s 2>&1',
+            check=False))
+
     def test_the_owner_takes_the_store_back_after_a_rehearsal(self):
         owner = self.enterContext(Nodes(self.store.section, brokers=1)).begin()
         owner.cli(f'topic create notes -p 1 {EVICTING}')

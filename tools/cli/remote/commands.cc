@@ -92,6 +92,7 @@ absl::StatusOr<v1::ListPointsResponse> ListPoints(Session& session,
     return caller->Ask(v1::ListPointsRequest(), &RemoteStub::ListPoints);
   }
   ASSIGN_OR_RETURN(const auto store, DirectStore::Open(&session, config));
+  store->set_timeout(session.flags().timeout.value_or(StoreCaller::kTimeout));
   const auto catalog = store->ReadCatalog();
   RETURN_IF_ERROR(AsStoreRefusal(catalog.status()));
   return archive::ListPointsOf(*catalog);

@@ -27,4 +27,13 @@ absl::StatusOr<std::unique_ptr<DirectStore>> DirectStore::Open(
   return std::make_unique<DirectStore>(session, std::move(store));
 }
 
+absl::Status DirectStore::CheckWait(absl::Duration began) const {
+  if (session_.interrupt().WaitFor(absl::ZeroDuration()))
+    return SilentExit(static_cast<int>(ExitCode::kInterrupted));
+  if (session_.clock().Monotonic() - began < timeout_) return absl::OkStatus();
+  return MakeError(ErrorCode::kRemoteUnavailable,
+                   "the object store has not answered in time",
+                   "check the store, or give a longer --timeout");
+}
+
 }  // namespace barnabas::cli

@@ -33,6 +33,9 @@ class DirectStore {
     store_->Stop();
   }
 
+  // Limits the wait for each later result.
+  void set_timeout(absl::Duration timeout) { timeout_ = timeout; }
+
   // Calls a method of the archive, and waits for its result.
   template <typename Result, typename Method, typename... Arguments>
   Result Await(Method method, Arguments... arguments) {
@@ -43,10 +46,10 @@ class DirectStore {
         promise->set_value(std::move(result));
       });
     });
+    const absl::Duration began = session_.clock().Monotonic();
     while (future.wait_for(std::chrono::milliseconds(200)) !=
            std::future_status::ready) {
-      if (session_.interrupt().WaitFor(absl::ZeroDuration()))
-        return SilentExit(static_cast<int>(ExitCode::kInterrupted));
+      if (absl::Status status = CheckWait(began); !status.ok()) return status;
     }
     return future.get();
   }
@@ -61,12 +64,16 @@ class DirectStore {
   }
 
  private:
+  // Returns an error after an interrupt, or when the timeout has passed.
+  absl::Status CheckWait(absl::Duration began) const;
+
   Session& session_;
   const std::unique_ptr<archive::ConfiguredStore> store_;
   const std::shared_ptr<env::ThreadEventLoop> loop_ =
       std::make_shared<env::ThreadEventLoop>(env::ThreadEventLoop::Options{
           .clock = &session_.clock(), .name = "store"});
   archive::Archive archive_{store_->store(), loop_};
+  absl::Duration timeout_ = absl::InfiniteDuration();
 };
 
 }  // namespace barnabas::cli
