@@ -259,6 +259,8 @@ TEST(NodeFile, ProbesMayLeaveLoopbackWithoutInsecure) {
 TEST(NodeFile, AFaultHidesThePasswordInAnAddress) {
   EXPECT_THAT(NodeFileError(Controller("", {"remote.proxy=http://a:b@c@h:1"})),
               HasSubstr("remote.proxy=http://***@h:1"));
+  EXPECT_THAT(NodeFileError(Controller("", {"remote.proxi=a:b@h:1"})),
+              HasSubstr("remote.proxi=***@h:1"));
 }
 
 TEST(NodeFile, AStrayCommaIsNamed) {
