@@ -293,7 +293,12 @@ void SavedPoint::ReadPiece(const SharedReading& reading, int index) {
   context_->archive().LoadPiece(
       *point_, *reading->cut, index,
       [=, this](const absl::StatusOr<std::string>& piece) {
-        if (!piece.ok()) return reading->Fail(piece.status(), end);
+        if (!piece.ok()) {
+          // The scan has lacked this piece too, which may be put back.
+          if (CodeOf(piece.status()) == ErrorCode::kCorruptRecord)
+            scans_[archive::KeyOf(*reading->cut)].value = nullptr;
+          return reading->Fail(piece.status(), end);
+        }
         if (!HasTransactions(*piece)) return Append(reading, *piece, {});
         LoadUncommitted(*reading->cut,
                         [=, this](const absl::StatusOr<Uncommitted>& found) {

@@ -239,6 +239,8 @@ void TopicBackups::DescribeFound(const std::shared_ptr<Search>& search,
         saved->Describe(
             topic, [=](absl::StatusOr<v1::DescribeBackupResponse> response) {
               if (!response.ok()) return search->done(response.status());
+              // The reads must not use outcomes from before a repair.
+              Keep(saved);
               response->mutable_damage()->Assign(damage.begin(), damage.end());
               if (const auto& later = search->later_damaged)
                 *response->mutable_later_damaged() = archive::ToMessage(*later);
@@ -254,6 +256,15 @@ void TopicBackups::DescribeFound(const std::shared_ptr<Search>& search,
        .topic = saved->image().FindTopic(topic)->id,
        .is_cancelled = search->is_cancelled},
       describe);
+}
+
+void TopicBackups::Keep(const std::shared_ptr<SavedPoint>& saved) {
+  opened_[saved->name().version] = {saved, context_->Now()};
+  if (opened_.size() <= kOpenPointsMax) return;
+  const auto by_use = [&](const auto& each) {
+    return std::pair(each.second.point == saved, each.second.used_at);
+  };
+  opened_.erase(std::ranges::min_element(opened_, {}, by_use));
 }
 
 void TopicBackups::Open(
@@ -275,14 +286,8 @@ void TopicBackups::Open(
           if (opened_.contains(version)) return Open(version, done);
           auto image = image::ReadSnapshot((*point)->image());
           if (!image.ok()) return done(image.status());
-          if (opened_.size() == kOpenPointsMax)
-            opened_.erase(std::min_element(opened_.begin(), opened_.end(),
-                                           [](const auto& a, const auto& b) {
-                                             return a.second.used_at <
-                                                    b.second.used_at;
-                                           }));
-          opened_[version].point = std::make_shared<SavedPoint>(
-              context_, name, *point, *std::move(image));
+          Keep(std::make_shared<SavedPoint>(context_, name, *point,
+                                            *std::move(image)));
           Open(version, done);
         });
   });

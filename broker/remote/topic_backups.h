@@ -49,6 +49,7 @@ class TopicBackups {
 
   // Lists the points from the floor on.
   void ReadCatalog(const archive::Result<archive::Catalog>& done);
+  void Keep(const std::shared_ptr<SavedPoint>& saved);
   void Open(int64_t version,
             const archive::Result<std::shared_ptr<SavedPoint>>& done);
   void ContinueSearch(const std::shared_ptr<Search>& search);

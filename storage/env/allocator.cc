@@ -62,6 +62,13 @@ void TuneAllocator() {
   TakeArenaBlocks(nullptr);
 }
 
+void UseOneArena() {
+  const std::lock_guard lock(arena_blocks.mutex);
+  if (arena_blocks.blocks[0] != nullptr) return;
+  mallopt(M_ARENA_MAX, 1);
+  arena_blocks.blocks[0] = std::malloc(1);
+}
+
 void TrimAllocator() {
   malloc_trim(0);
   const std::lock_guard lock(arena_blocks.mutex);

@@ -13,6 +13,10 @@ namespace barnabas::env {
 
 void TuneAllocator();
 
+// Call it before TuneAllocator if many threads pass large buffers to each
+// other. Otherwise the arena of each thread grows to its own peak.
+void UseOneArena();
+
 // Returns unused memory to the kernel. Any thread may call it, after a busy
 // period.
 void TrimAllocator();

@@ -7,6 +7,7 @@ import datetime
 import json
 import os
 import re
+import subprocess
 import sys
 import unittest
 
@@ -229,6 +230,53 @@ class TopicRestoreTest(unittest.TestCase):
         self.assertIn('continuing', nodes.cli('topic restore log 2>&1'))
         self.assertEqual(['first', 'second', 'third'], nodes.lines('log'))
         nodes.wait_for('the sweep', lambda: name not in store.names())
+
+    def test_new_damage_does_not_cost_a_committed_transaction(self):
+        store = self.enterContext(stores.chosen())
+        nodes = self.nodes = self.enterContext(
+            Nodes(store.section, brokers=1)).begin()
+        nodes.cli(f'topic create log -p 1 {TIERED}')
+        # The queue makes the command ask after it has verified the backup.
+        nodes.cli('queue create readers --topic log')
+        driver = self.enterContext(clients.Process('driver', [
+            DRIVER, nodes.bootstrap(), 'teller', '600000', 'log']))
+        driver.process.stdin.write(b'begin\nsend log 0 k inside\nflush 1\n')
+        nodes.wait_for('the record', lambda: nodes.partitions(
+            'log')[0].get('highWatermark') == '1')
+        nodes.await_point()
+        earlier = store.names()
+        driver.process.stdin.write(b'commit\n')
+        nodes.wait_for('the marker', lambda: nodes.partitions(
+            'log')[0].get('highWatermark') == '2')
+        nodes.cli('produce log -z none', feed='after\n')
+        nodes.await_point()
+        nodes.cli('topic delete log --yes')
+        later = {each: store.get(each) for each in store.names() - earlier
+                 if each.startswith('bundles/')}
+        outer, terminal = (self.enterContext(open(each, 'r+b', buffering=0))
+                           for each in os.openpty())
+        command = self.enterContext(subprocess.Popen(
+            ['timeout', '100', 'barnabas', '-b', nodes.bootstrap(), 'topic',
+             'restore', 'log'], stdin=terminal, stderr=terminal))
+        terminal.close()
+
+        def read_until(text):
+            shown = b''
+            while text not in shown:
+                shown += outer.read(4096)
+
+        read_until(b'Restore topic log')
+        for name in later:
+            store.delete(name)
+        outer.write(b'y\n')
+        read_until(b'delete the topic')
+        self.assertNotEqual(0, command.wait())
+        for name, data in later.items():
+            store.put(name, data)
+        self.assertIn('was stopped', self.refusal('log'))
+        nodes.cli('topic delete log --yes')
+        nodes.cli('topic restore log --yes')
+        self.assertEqual(['inside', 'after'], nodes.lines('log'))
 
 
 if __name__ == '__main__':

@@ -3,6 +3,7 @@
 #include <grpc/support/log.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <clocale>
 #include <cstdio>
 #include <cstdlib>
@@ -10,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/rpc/callback_threads.h"
@@ -41,6 +43,14 @@ std::string Ask(const std::string& question) {
   return answer;
 }
 
+// The arenas are fixed before the flags are parsed. A wrong match only changes
+// the speed of a command.
+bool RestoresTopic(int argc, char** argv) {
+  const std::vector<std::string_view> words(argv, argv + argc);
+  return std::find(std::find(words.begin(), words.end(), "topic"), words.end(),
+                   "restore") != words.end();
+}
+
 }  // namespace
 
 // Runs before the constructors of shared libraries. Those of gRPC open
@@ -50,6 +60,7 @@ std::string Ask(const std::string& question) {
 
 int main(int argc, char** argv) {
   barnabas::env::TraceCrashes();
+  if (RestoresTopic(argc, argv)) barnabas::env::UseOneArena();
   barnabas::env::TuneAllocator();
   barnabas::rpc::ReserveCallbackThread();
   barnabas::env::StopLockChecks();

@@ -8,10 +8,9 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
-#include "storage/env/allocator.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/output/progress.h"
-#include "tools/mirror/batch_conversion.h"
+#include "tools/mirror/backup_appends.h"
 
 namespace barnabas::cli {
 namespace {
@@ -21,24 +20,12 @@ constexpr absl::Duration kCopyRetryDelay = absl::Milliseconds(100);
 // A longer wait is named on stderr.
 constexpr absl::Duration kCopyDelayReported = absl::Seconds(5);
 
-constexpr int kWaitsPerTrim = 5;
-
 bool EndsTheCopy(const absl::Status& status) {
   const ErrorCode code = CodeOf(status);
   return code == ErrorCode::kCorruptRecord ||
          code == ErrorCode::kInvalidRequest ||
          code == ErrorCode::kUnsupportedFeature ||
          client::IsAccessRefusal(status);
-}
-
-// Fills the offsets without records, up to the next one to read.
-mirror::Converted ConvertBackup(const v1::ReadBackupResponse& read,
-                                int64_t end) {
-  return mirror::ConvertBatches({.log_start = read.next_offset(),
-                                 .stable_end = read.next_offset(),
-                                 .high_watermark = read.next_offset(),
-                                 .batches = read.batches()},
-                                {.end = end}, INT32_MAX);
 }
 
 }  // namespace
@@ -55,12 +42,9 @@ absl::Status BackupCopy::Run() {
   for (std::future<absl::Status>& each : threads)
     each = std::async(std::launch::async, &BackupCopy::CopyPartitions, this);
   absl::Status status;
-  int64_t waits = 0;
   for (std::future<absl::Status>& each : threads) {
     while (each.wait_for(std::chrono::milliseconds(100)) !=
            std::future_status::ready) {
-      // The threads free each other's buffers, so their arenas keep growing.
-      if (++waits % kWaitsPerTrim == 0) env::TrimAllocator();
       const absl::MutexLock lock(&output_);
       progress.Update(session.clock().Monotonic(), copied_offsets_);
     }
@@ -87,9 +71,12 @@ absl::Status BackupCopy::CopyPartition(int32_t index) {
   const absl::Duration patience =
       session.flags().timeout.value_or(kCopyPatience);
   int64_t reached = options_.backup->partitions(index).start();
+  bool omits = false;
   for (absl::Duration advanced_at = session.clock().Monotonic(); !failed_;) {
     const int64_t before = reached;
-    const absl::Status status = TryCopy(index, &reached);
+    const absl::Status status = TryCopy(index, &reached, &omits);
+    if (omits && CodeOf(status) == ErrorCode::kCorruptRecord)
+      return StopAtDamage(status);
     if (status.ok() || EndsTheCopy(status)) return status;
     const absl::Duration now = session.clock().Monotonic();
     if (reached > before) advanced_at = now;
@@ -101,6 +88,20 @@ absl::Status BackupCopy::CopyPartition(int32_t index) {
     client::NodeCaller::Pause(kCopyRetryDelay);
   }
   return absl::OkStatus();
+}
+
+// The damaged object may commit the omitted records, and a repeated command
+// would continue after them.
+absl::Status BackupCopy::StopAtDamage(const absl::Status& damage) {
+  v1::MirrorTopicChange change;
+  change.set_cause("the backup was damaged during the restore");
+  const absl::Status stopped =
+      options_.mirror->Change(v1::MIRROR_ACTION_STOP, change);
+  return WithHint(stopped.ok()
+                      ? damage
+                      : WithContext(stopped, std::string(damage.message())),
+                  "put the object back, delete the topic, and repeat the "
+                  "command");
 }
 
 absl::StatusOr<v1::ReadBackupResponse> BackupCopy::Read(int32_t index,
@@ -142,7 +143,7 @@ absl::StatusOr<v1::ReadBackupResponse> BackupCopy::Read(int32_t index,
   return gap;
 }
 
-absl::Status BackupCopy::TryCopy(int32_t index, int64_t* reached) {
+absl::Status BackupCopy::TryCopy(int32_t index, int64_t* reached, bool* omits) {
   const v1::BackupPartition& partition = options_.backup->partitions(index);
   v1::MirrorBatches question;
   question.set_topic_id(options_.mirror->copy()->id());
@@ -157,18 +158,13 @@ absl::Status BackupCopy::TryCopy(int32_t index, int64_t* reached) {
   RETURN_IF_ERROR(confirm(log));
   // The next read runs during each append.
   for (auto read = Read(index, log.end());
-       !failed_ &&
-       (log.end() < partition.end() || log.log_start() < partition.start());) {
+       !failed_ && !mirror::IsRestored(partition, log);) {
     RETURN_IF_ERROR(read.status());
-    mirror::Converted converted = ConvertBackup(*read, log.end());
-    RETURN_IF_ERROR(converted.fault);
-    const int64_t end = converted.position.end;
-    const int64_t open = read->open_records();
     std::vector<v1::MirrorBatches> entries = {question};
-    entries[0].set_expected_end(log.end());
-    entries[0].set_batches(std::move(converted.batches));
-    if (log.log_start() < partition.start() && end >= partition.start())
-      entries[0].set_log_start(partition.start());
+    ASSIGN_OR_RETURN(const int64_t end,
+                     mirror::FillAppend(partition, log, *read, entries.data()));
+    const int64_t open = read->open_records();
+    *omits |= open > 0;
     const auto pending =
         options_.mirror->admin().StartAppend(std::move(entries));
     read = Read(index, end);
