@@ -71,8 +71,9 @@ class SimRemoteFactory final : public broker::RemoteFactory {
     deps.workers = deps.chunk_workers = workers_;
     deps.store = &store_;
     deps.url = "simulated";
-    deps.sizes = {
-        .chunk_bytes = 4 * kKiB, .block_bytes = 512, .page_chunks = 3};
+    deps.sizes = {.chunk_bytes = BrokerNode::kChunkBytes,
+                  .block_bytes = 512,
+                  .page_chunks = 3};
     return deps;
   }
 
@@ -664,6 +665,14 @@ std::vector<std::string> BrokerNode::FilesOf(const TopicPartition& key,
 
 void BrokerNode::SetClockAhead(absl::Duration ahead) {
   machine_clock_.SetAheadMs(-absl::ToInt64Milliseconds(ahead));
+}
+
+broker::RemoteAdmin& BrokerNode::remote_admin() {
+  return *life_->core.remote().agent()->admin();
+}
+
+const broker::BrokerContext& BrokerNode::context() const {
+  return life_->core.context();
 }
 
 void BrokerNode::SetRemoteClockAhead(absl::Duration ahead) {

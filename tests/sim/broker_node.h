@@ -38,9 +38,11 @@
 #include "tests/support/sim_scheduler.h"
 
 namespace barnabas::broker {
+struct BrokerContext;
 class Coordinator;
 class QueueDispatcher;
 class QueueRouter;
+class RemoteAdmin;
 }  // namespace barnabas::broker
 
 namespace barnabas::sim {
@@ -84,6 +86,9 @@ struct BrokerWorld {
 
 class BrokerNode {
  public:
+  // It is also the size of a full bundle.
+  static constexpr int64_t kChunkBytes = 4 * kKiB;
+
   struct Counts {
     // How often the DiskGuard has begun to refuse batches.
     int64_t full_disks = 0;
@@ -165,6 +170,8 @@ class BrokerNode {
   support::SimWorkerPool& table_worker();
   broker::QueueRouter& queues();
   broker::QueueDispatcher& dispatcher();
+  broker::RemoteAdmin& remote_admin();
+  const broker::BrokerContext& context() const;
   // Moves only the clock of the RemoteAgent, so that no comparison of clocks
   // notices the error.
   void SetRemoteClockAhead(absl::Duration ahead);

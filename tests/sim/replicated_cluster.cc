@@ -161,7 +161,7 @@ bool ReplicationOutcome::IsBusy() const {
           "nested tasks", "reported stalls", "slow batches", "slow links"}) {
       if (!mixed.contains(name) || mixed.at(name) == 0) return false;
     }
-    if (!tiered.contains("restores")) return false;
+    if (!tiered.contains("restores of topics")) return false;
   }
   if (!tiered.empty()) return TieredWorkload::HasAll(tiered) && full_copies > 0;
   const bool wrong =

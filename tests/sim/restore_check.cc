@@ -8,6 +8,7 @@
 #include "storage/log/aborted_index.h"
 #include "tests/sim/restore_cluster.h"
 #include "tests/sim/restore_model.h"
+#include "tests/sim/topic_restore.h"
 
 namespace barnabas::sim {
 namespace {
@@ -82,7 +83,8 @@ void CompareRestored(RestoreCluster& cluster, const RestoreModel& model) {
 }
 
 void RestoreAndCompare(RestoreCluster& cluster, const RestoreModel& model) {
-  cluster.Restore();
+  cluster.Install();
+  cluster.StartBrokers();
   if (!cluster.broken().empty()) return;
   CompareRestored(cluster, model);
   // Pieces of different ages give logs that no compaction has produced.
@@ -96,6 +98,37 @@ void RestoreAndCompare(RestoreCluster& cluster, const RestoreModel& model) {
   CompareRestored(cluster, model);
 }
 
+void RestoreTopicAndCompare(RestoreCluster& cluster, const RestoreModel& model,
+                            int64_t point, const SimPartition& partition) {
+  const std::string& topic = model.TopicOf(partition);
+  cluster.Install();
+  BeginTopicRestore(cluster, point);
+  cluster.StartBrokers();
+  const v1::DescribeBackupResponse backup = RestoreTopic(cluster, point, topic);
+  if (!cluster.broken().empty()) return;
+  const TopicPartition key{cluster.image().FindTopic(kRestoredTopic)->id,
+                           partition.key.partition};
+  std::string difference = model.CompareGroups(topic, backup);
+  const v1::BackupPartition& saved = backup.partitions(key.partition.value());
+  for (const auto& broker : cluster.brokers()) {
+    const auto replica = broker->Find(key);
+    if (replica == nullptr || !difference.empty()) continue;
+    cluster.Await([&] {
+      const auto now =
+          replica->Serve(std::nullopt, broker::ReadFrom::kAnyReplica);
+      return now.ok() && now->log_start.value() == saved.start() &&
+                     now->high_watermark.value() == saved.end()
+                 ? ""
+                 : "a replica lacks the start or the end of the backup";
+    });
+    difference = model.CompareLog(partition, ReadRestored(cluster, *replica),
+                                  replica->high_watermark());
+  }
+  if (!difference.empty())
+    cluster.Break(
+        absl::StrCat("O6: the restored topic ", topic, " ", difference));
+}
+
 }  // namespace
 
 std::string CheckRestores(TieredChecker& history, uint64_t seed) {
@@ -107,9 +140,11 @@ std::string CheckRestores(TieredChecker& history, uint64_t seed) {
   if (!model.broken().empty()) return model.broken();
   for (const auto& [event, count] : model.counts())
     history.counts()[event] += count;
-  RestoreCluster::Backup backup{.objects = history.StoreWith(point),
-                                .point = point.name.ToString(),
-                                .time = history.deps().loop->clock().Wall()};
+  const RestoreCluster::Backup first{
+      .objects = history.StoreWith(point),
+      .point = point.name.ToString(),
+      .time = history.deps().loop->clock().Wall()};
+  RestoreCluster::Backup backup = first;
   for (const char* event : {"restores", "restores of restored clusters"}) {
     RestoreCluster cluster(backup, random());
     RestoreAndCompare(cluster, model);
@@ -121,7 +156,15 @@ std::string CheckRestores(TieredChecker& history, uint64_t seed) {
     const auto newest = archive::PointName::Parse(backup.point);
     if (!newest.has_value() || !newest->complete || random() % 3 > 0) break;
   }
-  return "";
+  const std::vector<SimPartition> saved = model.RestorablePartitions();
+  if (saved.empty()) return "";
+  const SimPartition& partition = saved[random() % saved.size()];
+  RestoreCluster cluster(first, random());
+  RestoreTopicAndCompare(cluster, model, point.name.version, partition);
+  ++history.counts()["restores of topics"];
+  if (cluster.broken().empty()) return "";
+  return absl::StrCat(cluster.broken(), "\n  after the restore of topic ",
+                      partition.name, " from ", first.point, cluster.story());
 }
 
 }  // namespace barnabas::sim

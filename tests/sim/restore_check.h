@@ -3,8 +3,9 @@
 //
 // It prefers points that cut through transactions. It compares all replicas
 // after the restore, and again after a compaction. Sometimes it then restores
-// the first point of the new cluster too. It works with any workloads, and does
-// not change the nodes or the store of the run.
+// the first point of the new cluster too. Finally, it restores one topic of the
+// point into a running cluster. It works with any workloads, and does not
+// change the nodes or the store of the run.
 #ifndef BARNABAS_TESTS_SIM_RESTORE_CHECK_H_
 #define BARNABAS_TESTS_SIM_RESTORE_CHECK_H_
 

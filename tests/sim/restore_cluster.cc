@@ -11,6 +11,7 @@
 #include "metadata/image/features.h"
 #include "metadata/image/invariants.h"
 #include "metadata/image/snapshot_bytes.h"
+#include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/identity.h"
 
@@ -199,10 +200,29 @@ void RestoreCluster::KeepOffsets() {
   });
 }
 
-void RestoreCluster::Disturb() {
-  const int64_t gets = store_.gets;
-  // A point without records needs no download.
-  Await([&] { return store_.gets > gets ? "" : FindUnfinished(); });
+void RestoreCluster::Alter(const v1::AlterMirrorRequest& request) {
+  const auto refusal = std::make_shared<std::string>("it has no answer");
+  const auto waits = std::make_shared<bool>(false);
+  const auto take = [=](const absl::StatusOr<active::AdminResponse>& answer) {
+    absl::Status status = answer.status();
+    if (answer.ok()) {
+      for (const auto& each :
+           std::get<v1::AlterMirrorResponse>(*answer).results())
+        status.Update(FromProto(each.error()));
+    }
+    *refusal = std::string(status.message());
+    *waits = false;
+  };
+  Await([&]() -> std::string {
+    if (refusal->empty()) return "";
+    ControllerNode* const leader = LeaderAmong(controllers_);
+    if (leader != nullptr && !std::exchange(*waits, true))
+      leader->driver().Submit(request, take);
+    return "the change of a mirror fails: " + *refusal;
+  });
+}
+
+void RestoreCluster::CrashBroker() {
   store_.fault_percent = 10 * Draw(3);
   RunFor(absl::Milliseconds(Draw(500)));
   BrokerNode& victim = *brokers_[scheduler_.Draw() % brokers_.size()];
@@ -265,13 +285,22 @@ std::string RestoreCluster::FindUnfinished() {
              : "the restored cluster writes no point";
 }
 
-void RestoreCluster::Restore() {
+void RestoreCluster::Install() {
   if (const absl::Status installed = InstallImage(); !installed.ok())
     return Break("O6: the point cannot be restored: " + installed.ToString());
-  const std::map<std::string, std::string> before = store_.objects;
   KeepOffsets();
+}
+
+void RestoreCluster::StartBrokers() {
+  if (!broken().empty()) return;
+  const std::map<std::string, std::string> before = store_.objects;
   for (const auto& broker : brokers_) broker->Start();
-  if (Draw(2) == 0) Disturb();
+  if (Draw(2) == 0) {
+    const int64_t gets = store_.gets;
+    // A point without records needs no download.
+    Await([&] { return store_.gets > gets ? "" : FindUnfinished(); });
+    CrashBroker();
+  }
   Await([this] { return FindUnfinished(); });
   if (inputs_.read_only && store_.objects != before)
     Break("O5: a read-only cluster has changed the store");

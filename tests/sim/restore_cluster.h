@@ -35,8 +35,19 @@ class RestoreCluster {
   RestoreCluster(const Backup& backup, uint64_t seed);
   ~RestoreCluster();
 
-  // Runs until all replicas are complete and all transactions have ended.
-  void Restore();
+  // Starts the controllers with the metadata of the point.
+  void Install();
+  // Starts the brokers, and runs until all replicas are complete and all
+  // transactions have ended.
+  void StartBrokers();
+  // Repeats the request until the controllers accept it.
+  void Alter(const v1::AlterMirrorRequest& request);
+  // Ends a broker and starts it again, while the store has faults.
+  void CrashBroker();
+  void SetStoreFaults(int percent) { store_.fault_percent = percent; }
+  int32_t Draw(int32_t end) {
+    return static_cast<int32_t>(scheduler_.Draw() % end);
+  }
   void RunFor(absl::Duration time);
   // Runs until `missing` returns an empty text. Its text becomes the violation
   // if that takes too long.
@@ -50,13 +61,11 @@ class RestoreCluster {
   const std::vector<std::unique_ptr<BrokerNode>>& brokers() const {
     return brokers_;
   }
+  const image::ClusterImage& image() const { return image_; }
   // The result names no point after a read-only restore.
   Backup NewestBackup();
 
  private:
-  int32_t Draw(int32_t end) {
-    return static_cast<int32_t>(scheduler_.Draw() % end);
-  }
   // Calls a method of the archive, and runs until it has a result.
   template <typename Result, typename Method, typename Argument>
   Result Call(Method method, const Argument& argument);
@@ -65,7 +74,6 @@ class RestoreCluster {
   absl::Status InstallImage();
   // Raises offsets.retention.ms, which is a few seconds in runs with groups.
   void KeepOffsets();
-  void Disturb();
   // These return what the restore has not done yet, or an empty string.
   std::string FindUnfinished();
   std::string FindUnfinished(BrokerNode& broker, const TopicPartition& key);

@@ -118,6 +118,16 @@ void RestoreModel::AddRecords(const SimPartition& partition) {
   }
 }
 
+std::vector<SimPartition> RestoreModel::RestorablePartitions() const {
+  std::vector<SimPartition> found;
+  for (const SimPartition& each : partitions_) {
+    if (!IsInternalTopic(TopicOf(each)) &&
+        archive::HasRecords(*cuts_.at(each.key)))
+      found.push_back(each);
+  }
+  return found;
+}
+
 std::string RestoreModel::CompareLog(const SimPartition& partition,
                                      const Records& found, Offset end) const {
   const Expected& expected = expected_.at(partition.key);
@@ -181,6 +191,27 @@ std::map<std::string, Offset> RestoreModel::GroupOffsetsOf(
   }
   for (const auto& [order, each] : staged) offsets[each.first] = each.second;
   return offsets;
+}
+
+std::string RestoreModel::CompareGroups(
+    const std::string& topic, const v1::DescribeBackupResponse& backup) const {
+  if (!complete_) return "";
+  std::map<std::string, Offset> expected;
+  for (const SimPartition& each : partitions_) {
+    if (TopicOf(each) == kOffsetsTopic)
+      expected.merge(GroupOffsetsOf(each.key));
+  }
+  std::erase_if(expected, [&](const auto& each) {
+    return group::DecodeKey(each.first).value().name != topic;
+  });
+  std::map<std::string, Offset> found;
+  for (const v1::BackupGroup& each : backup.groups()) {
+    for (const auto& [index, saved] : each.offsets())
+      found[group::EncodeKey({group::RecordType::kOffset, each.group(), topic,
+                              PartitionIndex(index)})] = Offset(saved.offset());
+  }
+  return found == expected ? ""
+                           : "has other offsets of groups than the cut commits";
 }
 
 std::string RestoreModel::CompareTable(

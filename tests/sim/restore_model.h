@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "barnabas/v1/remote.pb.h"
 #include "tests/sim/tiered_checker.h"
 
 namespace barnabas::sim {
@@ -45,6 +46,11 @@ class RestoreModel {
   // The partitions of the run that the point has.
   const std::vector<SimPartition>& partitions() const { return partitions_; }
   const std::map<std::string, int64_t>& counts() const { return counts_; }
+  // The partitions of users' topics that have records in the point.
+  std::vector<SimPartition> RestorablePartitions() const;
+  const std::string& TopicOf(const SimPartition& partition) const {
+    return image_.FindTopic(partition.key.topic)->name;
+  }
 
   // These return the first difference, or an empty string. `found` has the
   // committed records of a restored replica, which ends at `end`.
@@ -54,6 +60,8 @@ class RestoreModel {
   // partition of __consumer_offsets.
   std::string CompareTable(const TopicPartition& key, const Records& found,
                            const offsets::OffsetStore& table) const;
+  std::string CompareGroups(const std::string& topic,
+                            const v1::DescribeBackupResponse& backup) const;
 
  private:
   struct Expected {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/image/snapshot_bytes.h"
 #include "storage/remote/chunk.h"
 
 namespace barnabas::sim {
@@ -251,6 +252,30 @@ void TieredChecker::CheckOrder(const archive::Point& point) {
   }
 }
 
+// A leader fills each bundle of uncompacted topics before it begins the next.
+void TieredChecker::CheckSharing(const CheckedPoint& checked) {
+  if (!points_.contains(checked.name.previous)) return;
+  const archive::Point& point = checked.point;
+  const auto before = archive::CutsOf(points_.at(checked.name.previous).point);
+  const image::ClusterImage image = image::ReadSnapshot(point.image()).value();
+  std::map<BrokerId, std::set<int>> unfilled;
+  for (const archive::Cut& cut : point.partitions()) {
+    const TopicPartition key = archive::KeyOf(cut);
+    const image::PartitionState& state = *image.FindPartition(key);
+    if (!tracked_.contains(key) || deps_.replicas->Find(key).compacted ||
+        state.leader_epoch.value() != cut.leader_epoch())
+      continue;
+    for (const internal::v1::Piece& piece : cut.pieces()) {
+      // An older piece may be in a bundle of a repack.
+      if (piece.end() > (before.contains(key) ? before.at(key)->end() : 0) &&
+          point.bundles(piece.bundle()).size() < BrokerNode::kChunkBytes)
+        unfilled[state.leader].insert(piece.bundle());
+    }
+    if (unfilled[state.leader].size() > 1)
+      return Break("O7", key, "it does not share a bundle with other topics");
+  }
+}
+
 void TieredChecker::CheckPoint(const archive::PointName& name,
                                CheckedPoint& checked) {
   checked.name = name;
@@ -283,6 +308,7 @@ void TieredChecker::CheckPoint(const archive::PointName& name,
                          end.value(), ") of ", cut.end()));
   }
   if (name.complete) CheckOrder(checked.point);
+  CheckSharing(checked);
 }
 
 void TieredChecker::CheckStore() {

@@ -115,6 +115,7 @@ class TieredChecker {
                       const image::RemotePartition& record);
   void CheckPoint(const archive::PointName& name, CheckedPoint& checked);
   void CheckKeys(const archive::Cut& cut, std::string_view bytes);
+  void CheckSharing(const CheckedPoint& checked);
   void CheckOrder(const archive::Point& point);
   void CheckProducers(const broker::Partition& replica, Offset from);
 

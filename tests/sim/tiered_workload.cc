@@ -33,7 +33,7 @@ bool TieredWorkload::HasAll(const std::map<std::string, int64_t>& counts) {
   for (const char* name :
        {"manifests with pages", "complete points", "partial points", "sweeps",
         "claims", "evicted reads", "failed reads", "restores",
-        "backfilled reads", "wrong uploads"}) {
+        "restores of topics", "backfilled reads", "wrong uploads"}) {
     if (!counts.contains(name)) return false;
   }
   return true;
