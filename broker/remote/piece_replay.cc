@@ -6,6 +6,7 @@
 #include "absl/functional/function_ref.h"
 #include "broker/group/group_records.h"
 #include "broker/transaction/transaction_records.h"
+#include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/record/batch_reader.h"
 #include "storage/record/marker.h"
@@ -159,20 +160,33 @@ std::vector<v1::BackupGroup> SavedOffsets::Groups(
 
 absl::Status UncommittedBatches::AppendOthers(
     std::string_view batches, v1::ReadBackupResponse* response) const {
-  return ForEachSavedBatch(batches, [&](const record::BatchView& batch) {
-    const record::BatchHeader& header = batch.header;
-    if (header.NextOffset().value() <= response->next_offset())
-      return absl::OkStatus();
-    response->set_next_offset(header.NextOffset().value());
-    if (open.Contains(header)) {
-      response->set_open_records(response->open_records() +
-                                 header.record_count);
-    } else if (header.record_count > 0 && !header.IsControl() &&
-               !aborted.Contains(header)) {
-      response->mutable_batches()->append(batch.bytes);
-    }
-    return absl::OkStatus();
-  });
+  std::optional<Offset> unknown_end;
+  bool stopped = false;
+  RETURN_IF_ERROR(
+      ForEachSavedBatch(batches, [&](const record::BatchView& batch) {
+        const record::BatchHeader& header = batch.header;
+        if (stopped || header.NextOffset().value() <= response->next_offset())
+          return absl::OkStatus();
+        if (!damage.ok() && open.Contains(header)) {
+          unknown_end = header.NextOffset();
+          return absl::OkStatus();
+        }
+        stopped = unknown_end.has_value();
+        if (stopped) return absl::OkStatus();
+        response->set_next_offset(header.NextOffset().value());
+        if (open.Contains(header)) {
+          response->set_open_records(response->open_records() +
+                                     header.record_count);
+        } else if (header.record_count > 0 && !header.IsControl() &&
+                   !aborted.Contains(header)) {
+          response->mutable_batches()->append(batch.bytes);
+        }
+        return absl::OkStatus();
+      }));
+  if (!unknown_end.has_value()) return absl::OkStatus();
+  return WithOffsetRange(
+      WithContext(damage, "the outcome of a transaction is unknown"),
+      {Offset(response->next_offset()), *unknown_end});
 }
 
 SavedTransactions::SavedTransactions(

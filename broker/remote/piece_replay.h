@@ -65,12 +65,15 @@ class SavedOffsets {
 // The batches that a reader of committed records does not get.
 struct UncommittedBatches {
   // Appends the other batches that end above `response->next_offset()`, and
-  // advances that.
+  // advances that. With `damage`, it stops at an open batch, and returns that
+  // error with the offsets whose outcome is unknown.
   absl::Status AppendOthers(std::string_view batches,
                             v1::ReadBackupResponse* response) const;
 
   log::AbortedBatches aborted = log::AbortedBatches();
   log::AbortedBatches open = log::AbortedBatches();
+  // It hides markers or decisions that may commit the open batches.
+  absl::Status damage = absl::OkStatus();
 };
 
 // The transactions in the pieces of one partition.

@@ -100,11 +100,12 @@ std::vector<const archive::Cut*> SavedPoint::CutsOf(
 void SavedPoint::Replay(
     const std::vector<const archive::Cut*>& cuts,
     const std::function<absl::Status(std::string_view)>& take,
-    const archive::Result<bool>& done) {
-  const auto whole = std::make_shared<bool>(true);
+    const archive::Result<Replayed>& done) {
+  const auto result = std::make_shared<Replayed>();
   const auto replay = [=, this](size_t i, const archive::Done& end) {
     const archive::Cut* const cut = cuts[i];
-    if (cut->coverage() != archive::Cut::COVERAGE_COMPLETE) *whole = false;
+    if (cut->coverage() != archive::Cut::COVERAGE_COMPLETE)
+      result->whole = false;
     const auto read = [this, cut, take](size_t piece,
                                         const archive::Done& next) {
       context_->archive().LoadPiece(
@@ -114,17 +115,18 @@ void SavedPoint::Replay(
           });
     };
     env::RunSteps(cut->pieces_size(), 1, read,
-                  context_->On([whole, end](const absl::Status& status) {
+                  context_->On([result, end](const absl::Status& status) {
                     if (CodeOf(status) != ErrorCode::kCorruptRecord)
                       return end(status);
-                    *whole = false;
+                    result->whole = false;
+                    result->damage.Update(status);
                     end(absl::OkStatus());
                   }));
   };
   env::RunSteps(
       cuts.size(), kReplayedAtOnce, replay,
-      [self = shared_from_this(), whole, done](const absl::Status& status) {
-        status.ok() ? done(*whole) : done(status);
+      [self = shared_from_this(), result, done](const absl::Status& status) {
+        status.ok() ? done(*result) : done(status);
       });
 }
 
@@ -139,10 +141,10 @@ void SavedPoint::LoadDecisions(
   Replay(name_.complete ? CutsOf(kTransactionsTopic)
                         : std::vector<const archive::Cut*>(),
          std::bind_front(&SavedDecisions::Add, decisions),
-         [this, decisions](const absl::StatusOr<bool>& whole) {
-           lacks_decisions_ = !whole.value_or(false);
+         [this, decisions](const absl::StatusOr<Replayed>& read) {
+           if (read.ok()) decisions_read_ = *read;
            EndWaiting(&decisions_,
-                      whole.ok() ? Loaded(decisions) : Loaded(whole.status()));
+                      read.ok() ? Loaded(decisions) : Loaded(read.status()));
          });
 }
 
@@ -156,16 +158,16 @@ void SavedPoint::Describe(
     v1::DescribeBackupResponse response =
         DescribeSavedTopic(self->image_, *state, self->CutsOf(topic));
     *response.mutable_point() = archive::ToMessage(self->name_);
-    response.set_lacks_offsets(!whole || self->lacks_decisions_);
+    response.set_lacks_offsets(!whole || !self->decisions_read_.whole);
     for (v1::BackupGroup& each : offsets->Groups(decisions))
       *response.add_groups() = std::move(each);
     done(std::move(response));
   };
   Replay(CutsOf(kOffsetsTopic), std::bind_front(&SavedOffsets::Add, offsets),
-         [=](const absl::StatusOr<bool>& whole) {
-           if (!whole.ok()) return done(whole.status());
+         [=](const absl::StatusOr<Replayed>& read) {
+           if (!read.ok()) return done(read.status());
            self->LoadDecisions([=](const auto& decisions) {
-             decisions.ok() ? answer(**decisions, *whole)
+             decisions.ok() ? answer(**decisions, read->whole)
                             : done(decisions.status());
            });
          });
@@ -204,19 +206,23 @@ void SavedPoint::Scan(const archive::Cut& cut,
     return done(manifest.status());
   const auto transactions = std::make_shared<SavedTransactions>(
       manifest.ok() ? manifest->producers : std::vector<log::ProducerEntry>());
-  const auto finish =
-      [=, key = archive::KeyOf(cut)](const SavedDecisions& decisions) {
-        done(std::make_shared<const UncommittedBatches>(
-            transactions->Finish(key, decisions)));
-      };
+  const auto finish = [=, key = archive::KeyOf(cut)](
+                          const SavedDecisions& decisions,
+                          const absl::Status& damage) {
+    UncommittedBatches found = transactions->Finish(key, decisions);
+    found.damage = damage;
+    done(std::make_shared<const UncommittedBatches>(std::move(found)));
+  };
   Replay({&cut}, std::bind_front(&SavedTransactions::Add, transactions),
-         [=, this,
-          has_manifest = manifest.ok()](const absl::StatusOr<bool>& whole) {
-           if (!whole.ok()) return done(whole.status());
+         [=, this, lost = manifest.status()](absl::StatusOr<Replayed> read) {
+           if (!read.ok()) return done(read.status());
+           read->damage.Update(lost);
            // A lost marker may have aborted what seems to be open.
-           if (!*whole || !has_manifest) return finish(SavedDecisions());
-           LoadDecisions([=](const auto& decisions) {
-             decisions.ok() ? finish(**decisions) : done(decisions.status());
+           if (!read->whole || !lost.ok())
+             return finish(SavedDecisions(), read->damage);
+           LoadDecisions([=, this](const auto& decisions) {
+             decisions.ok() ? finish(**decisions, decisions_read_.damage)
+                            : done(decisions.status());
            });
          });
 }
@@ -293,12 +299,7 @@ void SavedPoint::ReadPiece(const SharedReading& reading, int index) {
   context_->archive().LoadPiece(
       *point_, *reading->cut, index,
       [=, this](const absl::StatusOr<std::string>& piece) {
-        if (!piece.ok()) {
-          // The scan has lacked this piece too, which may be put back.
-          if (CodeOf(piece.status()) == ErrorCode::kCorruptRecord)
-            scans_[archive::KeyOf(*reading->cut)].value = nullptr;
-          return reading->Fail(piece.status(), end);
-        }
+        if (!piece.ok()) return reading->Fail(piece.status(), end);
         if (!HasTransactions(*piece)) return Append(reading, *piece, {});
         LoadUncommitted(*reading->cut,
                         [=, this](const absl::StatusOr<Uncommitted>& found) {
@@ -319,7 +320,11 @@ void SavedPoint::Append(const SharedReading& reading,
   const Offset before = reading->next();
   const absl::Status appended =
       uncommitted.AppendOthers(batches, &reading->response);
-  if (!appended.ok()) return reading->done(appended);
+  // The next call gets the error if this one has a result.
+  if (!appended.ok())
+    return reading->bytes > 0 || reading->next() > before
+               ? reading->End()
+               : reading->done(appended);
   if (reading->next() == before)
     return reading->done(
         remote::DamagedObject("a piece lacks the offsets that it should have"));

@@ -2,6 +2,7 @@
 //
 // They are those that a restore of the cluster would yield. A transaction
 // without a marker is committed if the point is complete and has its decision.
+// If damage hides its outcome, its records count as damaged.
 // Pieces list no aborts, so the first read of a transaction scans all pieces of
 // its partition. It runs on the loop of the context, and its calls keep it
 // alive.
@@ -52,11 +53,16 @@ class SavedPoint : public std::enable_shared_from_this<SavedPoint> {
   };
   using Uncommitted = std::shared_ptr<const UncommittedBatches>;
 
-  // Passes the pieces of each cut to `take`, up to its first damaged one. The
-  // result is true if that has covered all of the cuts.
+  struct Replayed {
+    // It is false after damage, and if a cut lacks its last records.
+    bool whole = true;
+    absl::Status damage;
+  };
+
+  // Passes the pieces of each cut to `take`, up to its first damaged one.
   void Replay(const std::vector<const archive::Cut*>& cuts,
               const std::function<absl::Status(std::string_view)>& take,
-              const archive::Result<bool>& done);
+              const archive::Result<Replayed>& done);
   void LoadDecisions(
       const archive::Result<std::shared_ptr<const SavedDecisions>>& done);
   void LoadManifest(const archive::Cut& cut,
@@ -80,7 +86,7 @@ class SavedPoint : public std::enable_shared_from_this<SavedPoint> {
   const std::map<TopicPartition, const archive::Cut*> cuts_;
 
   Shared<SavedDecisions> decisions_;
-  bool lacks_decisions_ = false;
+  Replayed decisions_read_;
   std::map<TopicPartition, Shared<UncommittedBatches>> scans_;
 };
 

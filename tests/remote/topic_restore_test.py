@@ -269,13 +269,13 @@ class TopicRestoreTest(unittest.TestCase):
         for name in later:
             store.delete(name)
         outer.write(b'y\n')
-        read_until(b'delete the topic')
+        read_until(b'the outcome of a transaction is unknown')
         self.assertNotEqual(0, command.wait())
+        nodes.cli('topic restore log --as holed --partial')
+        self.assertEqual([], nodes.lines('holed'))
         for name, data in later.items():
             store.put(name, data)
-        self.assertIn('was stopped', self.refusal('log'))
-        nodes.cli('topic delete log --yes')
-        nodes.cli('topic restore log --yes')
+        self.assertIn('continuing', nodes.cli('topic restore log 2>&1'))
         self.assertEqual(['inside', 'after'], nodes.lines('log'))
 
 

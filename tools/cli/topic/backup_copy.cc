@@ -71,12 +71,9 @@ absl::Status BackupCopy::CopyPartition(int32_t index) {
   const absl::Duration patience =
       session.flags().timeout.value_or(kCopyPatience);
   int64_t reached = options_.backup->partitions(index).start();
-  bool omits = false;
   for (absl::Duration advanced_at = session.clock().Monotonic(); !failed_;) {
     const int64_t before = reached;
-    const absl::Status status = TryCopy(index, &reached, &omits);
-    if (omits && CodeOf(status) == ErrorCode::kCorruptRecord)
-      return StopAtDamage(status);
+    const absl::Status status = TryCopy(index, &reached);
     if (status.ok() || EndsTheCopy(status)) return status;
     const absl::Duration now = session.clock().Monotonic();
     if (reached > before) advanced_at = now;
@@ -88,20 +85,6 @@ absl::Status BackupCopy::CopyPartition(int32_t index) {
     client::NodeCaller::Pause(kCopyRetryDelay);
   }
   return absl::OkStatus();
-}
-
-// The damaged object may commit the omitted records, and a repeated command
-// would continue after them.
-absl::Status BackupCopy::StopAtDamage(const absl::Status& damage) {
-  v1::MirrorTopicChange change;
-  change.set_cause("the backup was damaged during the restore");
-  const absl::Status stopped =
-      options_.mirror->Change(v1::MIRROR_ACTION_STOP, change);
-  return WithHint(stopped.ok()
-                      ? damage
-                      : WithContext(stopped, std::string(damage.message())),
-                  "put the object back, delete the topic, and repeat the "
-                  "command");
 }
 
 absl::StatusOr<v1::ReadBackupResponse> BackupCopy::Read(int32_t index,
@@ -143,7 +126,7 @@ absl::StatusOr<v1::ReadBackupResponse> BackupCopy::Read(int32_t index,
   return gap;
 }
 
-absl::Status BackupCopy::TryCopy(int32_t index, int64_t* reached, bool* omits) {
+absl::Status BackupCopy::TryCopy(int32_t index, int64_t* reached) {
   const v1::BackupPartition& partition = options_.backup->partitions(index);
   v1::MirrorBatches question;
   question.set_topic_id(options_.mirror->copy()->id());
@@ -164,7 +147,6 @@ absl::Status BackupCopy::TryCopy(int32_t index, int64_t* reached, bool* omits) {
     ASSIGN_OR_RETURN(const int64_t end,
                      mirror::FillAppend(partition, log, *read, entries.data()));
     const int64_t open = read->open_records();
-    *omits |= open > 0;
     const auto pending =
         options_.mirror->admin().StartAppend(std::move(entries));
     read = Read(index, end);

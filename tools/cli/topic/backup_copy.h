@@ -52,10 +52,8 @@ class BackupCopy {
  private:
   absl::Status CopyPartitions();
   absl::Status CopyPartition(int32_t index);
-  // Sets `reached` to each end of the log that its leader confirms, and
-  // `omits` if it leaves out records of an open transaction.
-  absl::Status TryCopy(int32_t index, int64_t* reached, bool* omits);
-  absl::Status StopAtDamage(const absl::Status& damage);
+  // Sets `reached` to each end of the log that its leader confirms.
+  absl::Status TryCopy(int32_t index, int64_t* reached);
   absl::StatusOr<v1::ReadBackupResponse> Read(int32_t index, int64_t offset);
 
   const Options options_;

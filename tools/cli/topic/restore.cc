@@ -568,12 +568,9 @@ absl::Status TopicRestoreRun::Run(std::optional<int64_t> at_ms) {
   }
   const absl::Status completed = Complete();
   if (completed.ok()) return Print();
-  // The hint of damage says whether the command can continue.
   session_.WarnDespiteQuiet(
-      absl::StrCat("the restore of topic ", target_, " is unfinished",
-                   CodeOf(completed) == ErrorCode::kCorruptRecord
-                       ? ""
-                       : "; the same command continues it"));
+      absl::StrCat("the restore of topic ", target_,
+                   " is unfinished; the same command continues it"));
   return completed;
 }
 
