@@ -31,12 +31,12 @@ constexpr std::string_view kVariablePrefix = "BARNABAS_CFG_";
 
 // An error may quote the password in remote.proxy.
 std::string WithoutLogins(std::string text) {
-  // An assignment of --set may lack the scheme.
-  const size_t value = text.find('=') + 1;
-  const size_t login_end = text.rfind('@', text.find(' ', value));
-  if (value > 0 && login_end != std::string::npos && value < login_end &&
-      text.find(':', value) < login_end && text.find("://", value) > login_end)
-    text.replace(value, login_end - value, "***");
+  // A misspelt assignment may lack the scheme.
+  const size_t key_end = text.find_first_of(" :=", text.find("remote.prox"));
+  const size_t login_end = text.rfind('@');
+  if (login_end != std::string::npos && key_end < login_end &&
+      text.find("://", key_end) > login_end)
+    text.replace(key_end + 1, login_end - key_end - 1, "***");
   for (size_t at = text.find("://"); at != std::string::npos;
        at = text.find("://", at + 1)) {
     const size_t end = text.rfind('@', text.find("://", at + 1));

@@ -75,7 +75,7 @@ absl::StatusOr<std::vector<std::string>> TakeOverrides(
     }
     if (value.find('=') == std::string_view::npos) {
       // A URL may have a password.
-      value = value.substr(0, value.find("://"));
+      value = value.substr(0, value.find(':'));
       return MakeError(ErrorCode::kInvalidSetting,
                        absl::StrCat("--set ", AsAbsl(value), " has no '='"),
                        "write --set name=value");
