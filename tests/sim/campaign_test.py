@@ -21,7 +21,7 @@ SUBSETS_OF_MIXED = {'groups', 'queues', 'replication', 'tiered', 'transactions'}
 # These seeds have found bugs of the product or of its checks.
 REGRESSIONS = {
     'groups': {4102, 47803},
-    'mixed': {1201, 1854},
+    'mixed': {1201, 1664, 1854},
     'queues': {236, 1718, 2040, 2163, 8331, 9270, 9427, 31190, 78525},
     'replication': {349, 654, 34903688},
     'tiered': {3, 26, 2052, 7864, 9847},

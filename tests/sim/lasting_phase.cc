@@ -320,12 +320,15 @@ void LastingPhase::CheckTransaction() {
 
 void LastingPhase::CheckUpload(const SimPartition& partition) {
   const TopicPartition& key = partition.key;
-  const Offset end = deps_.cluster.checker->CommittedEnd(key);
+  const image::PartitionState state = *image().FindPartition(key);
+  Offset end = deps_.cluster.checker->CommittedEnd(key);
+  // A chunk is due when its segment is closed, which needs space.
+  if (fault_ == LastingFault::kDiskFull && state.leader == victim_->id())
+    end = std::min(end, LogFactsOn(victim_, key).sealed_end);
   const auto uploaded = [&] {
     return HoldsOr(Offset(image().RemoteOf(key).end()) >= end,
                    "the store lacks offsets below " + end.ToString());
   };
-  const image::PartitionState state = *image().FindPartition(key);
   const int64_t usable =
       std::count_if(state.replicas.begin(), state.replicas.end(),
                     [this](BrokerId id) { return ReachesStore(id); });
