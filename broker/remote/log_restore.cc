@@ -167,10 +167,19 @@ void LogRestore::End(const Partition& partition, const absl::Status& status) {
   const size_t ended = running_.erase(partition.key());
   CHECK_EQ(ended, 1) << "each log gives its slot back once";
   if (status.ok()) return on_free_();
+  const bool lacks_manifest = CodeOf(status) == ErrorCode::kRemoteUnavailable &&
+                              partition.remote().HasRecords() &&
+                              partition.tier().manifest() == nullptr;
   context_->Note(
       kRestoreProblem,
-      WithContext(status, absl::StrCat(partition.topic(), ":",
-                                       partition.key().partition.value())));
+      WithContext(
+          lacks_manifest
+              ? WithHint(status,
+                         "repair the store; if it is lost too, "
+                         "save the other partitions, and delete the topic")
+              : status,
+          absl::StrCat(partition.topic(), ":",
+                       partition.key().partition.value())));
 }
 
 }  // namespace barnabas::broker

@@ -77,8 +77,14 @@ v1::DescribeRemoteResponse DescribeStore(
     damaged.insert(each.topic_id());
   image.ForEachTopic([&](const image::TopicState& topic) {
     if (topic.IsInternal()) return;
-    if (!config::IsTiered(image, topic))
-      return response.add_topics_without_backup(topic.name);
+    int64_t size_bytes = 0;
+    for (int32_t i = 0; i < std::ssize(topic.partitions); ++i)
+      size_bytes += image.RemoteOf({topic.id, PartitionIndex(i)}).size_bytes();
+    if (!config::IsTiered(image, topic)) {
+      response.add_topics_without_backup(topic.name);
+      // Until its tiering has ended, the topic still needs the store.
+      if (size_bytes == 0) return;
+    }
     const config::Tiering tiering = config::TieringOf(image, topic);
     v1::RemoteTopic& entry = *response.add_topics();
     entry.set_name(topic.name);
@@ -86,10 +92,7 @@ v1::DescribeRemoteResponse DescribeStore(
     entry.set_evicts(
         tiering.HasLocalRetention() &&
         (context.durable || topic.partitions.front().ReplicationFactor() == 1));
-    for (int32_t i = 0; i < std::ssize(topic.partitions); ++i)
-      entry.set_size_bytes(
-          entry.size_bytes() +
-          image.RemoteOf({topic.id, PartitionIndex(i)}).size_bytes());
+    entry.set_size_bytes(size_bytes);
     const std::optional<int64_t> remaining =
         entry.size_bytes() == 0 ? 0 : SumOfBackfills(topic, backfills);
     entry.set_backfill_bytes(remaining.value_or(0));

@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "metadata/config/tiering.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/file_names.h"
@@ -70,8 +71,11 @@ void ReplicaRestart::Tick(const image::ClusterImage& image) {
       "copy",
       WithContext(unreadable_, "this broker cannot read the evicted records"));
   const image::PartitionState& state = *image.FindPartition(key);
-  // Below the minimum, producers would wait for the store too (O7).
-  if (MustReadStore(state, context_->self) && !replica_->IsBelowMinimum(state))
+  // Below the minimum, producers would wait for the store too (O7). The end
+  // of tiering waits for this replica, and its backfill then holds the move.
+  if (MustReadStore(state, context_->self) &&
+      !replica_->IsBelowMinimum(state) &&
+      config::IsTiered(image, *image.FindTopic(key.topic)))
     return;
   if (state.HasLeader() && ask_.TryBegin()) AskLeader(state, *request);
 }

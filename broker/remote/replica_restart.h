@@ -8,9 +8,9 @@
 //
 // A move therefore makes no record unreadable, and a repair needs no store
 // (O7). A move counts as a repair while its partition is below
-// min.insync.replicas. If the leader cannot supply the producers for its first
-// records, the repair begins at the next offset for which they are known. It
-// runs on the loop of the context.
+// min.insync.replicas, or tiering ends. If the leader cannot supply the
+// producers for its first records, the repair begins at the next offset for
+// which they are known. It runs on the loop of the context.
 #ifndef BARNABAS_BROKER_REMOTE_REPLICA_RESTART_H_
 #define BARNABAS_BROKER_REMOTE_REPLICA_RESTART_H_
 

@@ -46,8 +46,8 @@ absl::StatusOr<int64_t> FindCommonStart(const PositionAnswers& answers,
           ErrorCode::kVersionMismatch,
           absl::StrCat("broker ", broker.value(),
                        " still copies records back to its disk"),
-          "wait, and check that its disk has space; to give these records up, "
-          "trim the topic");
+          "wait, and see the findings of that broker; to give up the records "
+          "that no replica has, set the topic's local.retention.bytes to 0");
     }
     highest = std::max(highest, start_of(answer));
   }
@@ -232,11 +232,16 @@ void ReplicaRetention::BeginRemoval(const image::PartitionState& state) {
                                                 const archive::Done& done) {
     RemoteCall call = replica_->CallFor(state.leader_epoch);
     call.set_positions(true);
-    context_->Call(state.replicas[i], call, 0,
-                   [=](const absl::StatusOr<RemoteAnswer>& answer) {
-                     if (answer.ok()) (*answers)[state.replicas[i]] = *answer;
-                     done(answer.status());
-                   });
+    context_->Call(
+        state.replicas[i], call, 0,
+        [=](const absl::StatusOr<RemoteAnswer>& answer) {
+          if (answer.ok()) (*answers)[state.replicas[i]] = *answer;
+          done(answer.ok() ? absl::OkStatus()
+                           : WithHint(answer.status(),
+                                      absl::StrCat("start broker ",
+                                                   state.replicas[i].value(),
+                                                   ", or move its replica")));
+        });
   };
   // Without records in the store, no log has omitted any.
   const RemoteRange remote = partition_->remote();

@@ -49,8 +49,11 @@ class BackfillTest(unittest.TestCase):
         nodes.cli('topic alter t -c local.retention.ms=-2')
         nodes.wait_for('the backfill', lambda: 'still copy about' in nodes.cli(
             'remote status 2>&1') or nodes.local_bytes(100, 't'))
+        nodes.stop(102)
         nodes.cli('topic alter t -c remote.log.delete.on.disable=true '
-                  '-c remote.storage.enable=false')
+                  '-c remote.storage.enable=false --yes')
+        self.assertRegex(nodes.cli('remote status'), r'(?m)^t +no +no')
+        nodes.start(102)
         nodes.cli('config set cluster replica.catchup.max.bytes.per.second=-1')
         nodes.wait_for('the end of tiering',
                        lambda: 'remoteEnd' not in nodes.partitions('t')[0])

@@ -171,6 +171,20 @@ TEST_F(LogBackfillTest, TheOperatorCanGiveUpALostStore) {
   EXPECT_EQ(RemoteEnd(), 0);
 }
 
+TEST_F(LogBackfillTest, AMoveDoesNotBlockTheEndOfALostStore) {
+  SetReplicas({1});
+  Evict();
+  objects().clear();
+  RemoveLocalRetention();
+  SetReplicas({1, 2}, {2});
+  TurnTieringOff();
+  EXPECT_EQ(cluster_.state().log_start, Offset(0));
+  cluster_.SetTopic("local.retention.bytes", "0");
+  RunSeconds(30);
+  EXPECT_EQ(RemoteEnd(), 0);
+  EXPECT_EQ(cluster_.state().isr.size(), 2);
+}
+
 TEST_F(LogBackfillTest, TheTargetOfAMoveJoinsAfterItsBackfill) {
   SetReplicas({1});
   Evict();

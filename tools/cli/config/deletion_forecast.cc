@@ -293,7 +293,8 @@ absl::StatusOr<DeletionForecast> ForecastEvicted(client::Admin& admin,
       "topic ", topic, ": this change deletes up to ",
       CountText(forecast.records), " of ", CountText(forecast.stored),
       " records: those that are only in the object store. Without a local "
-      "retention, the brokers first copy them back if the store has them.");
+      "retention, the brokers first copy them back, and wait for the store to "
+      "do so.");
   return forecast;
 }
 
