@@ -89,6 +89,19 @@ TEST_F(CatalogTest, RootsFollowTheClaim) {
   EXPECT_EQ(RootBefore(99), 0);
 }
 
+TEST_F(CatalogTest, TheRestoreOfATopicKeepsItsPoint) {
+  AddPoint(10, 0);
+  AddPoint(20, 10);
+  AddPoint(30, 20);
+  builder_.Add([](auto& record) {
+    v1::Mirror& mirror = *record.mutable_mirror()->mutable_mirror();
+    mirror.set_name("__restore.orders");
+    mirror.set_source("backup:10");
+    mirror.set_source_cluster_id("backup:");
+  });
+  EXPECT_EQ(RootBefore(99), 10);
+}
+
 TEST_F(CatalogTest, ARestoreUsesNoPointBelowTheFloor) {
   AddPoint(10, 0);
   AddPoint(20, 10);
