@@ -141,7 +141,8 @@ class PrefixWorld {
     if (log_->facts().log_start > start) return "a finished step was lost";
     if (log_->facts().log_end != batches_.back().next) return "the end moved";
     if (std::string wrong = Compare(*log_); !wrong.empty()) return wrong;
-    for (const Finding& each : VerifyLog(files_.get(), "log")->findings) {
+    const auto verified = VerifyLog(files_.get(), "log");
+    for (const Finding& each : verified->findings) {
       if (each.kind == FindingKind::kDamage) return each.what;
     }
     if (const absl::Status rest = Backfill(); !rest.ok())
