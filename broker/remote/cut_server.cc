@@ -28,9 +28,11 @@ bool CutServer::TryHold(const std::shared_ptr<Partition>& partition) {
   if (!log.ok()) return false;
   const Offset limit = (*log)->StableEnd(partition->high_watermark()).end;
   partition->tier().LimitCompaction(limit);
+  const Offset needed =
+      std::min(partition->remote().end, NeededOf(partition->key()));
   holds_[partition->key()] = {
       .partition = partition,
-      .needed = partition->remote().end,
+      .needed = needed,
       .compaction_limit = limit,
       .tombstone_floor_max = std::max((*log)->facts().tombstone_floor,
                                       partition->high_watermark())};
@@ -39,7 +41,17 @@ bool CutServer::TryHold(const std::shared_ptr<Partition>& partition) {
 
 void CutServer::Release() {
   for (const auto& [key, hold] : std::exchange(holds_, {})) hold.End();
+  began_with_.reset();
   attempt_ = 0;
+}
+
+void CutServer::Join(uint64_t attempt) {
+  if (attempt != attempt_) {
+    Release();
+    began_with_ = context_->image();
+  }
+  attempt_ = attempt;
+  until_ = context_->Now() + kHoldMax;
 }
 
 void CutServer::Tick() {
@@ -48,13 +60,16 @@ void CutServer::Tick() {
 
 Offset CutServer::NeededOf(const TopicPartition& key) const {
   const auto hold = holds_.find(key);
-  return hold == holds_.end() ? Offset(INT64_MAX) : hold->second.needed;
+  if (hold != holds_.end()) return hold->second.needed;
+  const image::PartitionState* const state =
+      began_with_.has_value() ? began_with_->FindPartition(key) : nullptr;
+  return Offset(state != nullptr && state->leader == context_->self
+                    ? began_with_->RemoteOf(key).end()
+                    : INT64_MAX);
 }
 
 RemoteAnswer CutServer::Report(const CutCall& call) {
-  if (call.attempt() != attempt_) Release();
-  attempt_ = call.attempt();
-  until_ = context_->Now() + kHoldMax;
+  Join(call.attempt());
   const image::ClusterImage image = context_->image();
   std::vector<TopicPartition> keys;
   if (call.step() == CutCall::STEP_RECORDS) {
@@ -108,6 +123,7 @@ void CutServer::Serve(const CutCall& call, const RemoteReply& reply) {
     answer.set_lacks_store(context_->LacksStore());
     return reply(answer);
   }
+  Join(call.attempt());
   if (call.step() == CutCall::STEP_PAUSE)
     return context_->pause(
         std::clamp(absl::Milliseconds(call.pause_ms()), kPauseMin, kPauseMax),
@@ -159,6 +175,7 @@ void CutServer::Serve(const internal::v1::BundleCall& call,
     if (!needed.contains(hold.first)) hold.second.End();
     return !needed.contains(hold.first);
   });
+  began_with_.reset();
   until_ = absl::InfiniteDuration();
   const auto release = [=, this](const std::vector<TopicPartition>& read) {
     if (!is_held()) return false;

@@ -66,12 +66,17 @@ class CutServer {
   RemoteAnswer Report(const internal::v1::CutCall& call);
   // Returns true if the partition is held now, and false without an open log.
   bool TryHold(const std::shared_ptr<Partition>& partition);
+  // Makes this attempt the present one, or prolongs it.
+  void Join(uint64_t attempt);
   void Release();
 
   RemoteContext* const context_;
 
   uint64_t attempt_ = 0;
   absl::Duration until_;
+  // The point names only the chunks from before the cut, so a leader keeps the
+  // later records from the first call on. It is absent during the upload.
+  std::optional<image::ClusterImage> began_with_;
   std::map<TopicPartition, Hold> holds_;
   std::shared_ptr<Upload> upload_;
 };

@@ -34,7 +34,11 @@ class AgentFixture::Node final : public object::ObjectStore,
                 .table = &cluster_.TableOf(id),
                 .reporter = this,
                 .peers = &router_,
-                .pause = [](absl::Duration, const auto& paused) { paused(); },
+                .pause =
+                    [this](absl::Duration, const auto& paused) {
+                      faults_.on_pause != nullptr ? faults_.on_pause()
+                                                  : paused();
+                    },
                 .saved = [this] { return cluster_.image(); },
                 .clock = &watch_,
                 .disk = &disk_,

@@ -39,6 +39,8 @@ class AgentFixture : public testing::Test {
     int refuses_each_nth_bundle = 0;
     // The controllers do not answer the broker's proposals of manifests.
     bool delays_commits = false;
+    // It is called instead of pausing the transactions, so the call times out.
+    std::function<void()> on_pause;
     // The broker ignores the newer fields of the calls that it receives.
     bool is_old = false;
     // It is called when the broker receives a call for a partition.

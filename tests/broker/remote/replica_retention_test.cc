@@ -28,6 +28,21 @@ TEST_F(ReplicaRetentionTest, EvictsNothingWhileTheStoreHangs) {
   EXPECT_THAT(FindingsOf(2), HasSubstr("the store does not answer"));
 }
 
+TEST_F(ReplicaRetentionTest, KeepsTheRecordsOfASlowCut) {
+  Evict();
+  bool began = false;
+  faults_[1].on_pause = [&began] { began = true; };
+  for (int i = 0; i < 100 && !began; ++i)
+    cluster_.RunFor(absl::Milliseconds(100));
+  ProduceAndRun(0);
+  cluster_.RunFor(absl::Milliseconds(2900));
+  ASSERT_EQ(cluster_.FactsOf(2).log_start, Offset(10));
+  EXPECT_EQ(cluster_.FactsOf(1).log_start, Offset(5));
+  faults_[1] = {};
+  RunSeconds(10);
+  EXPECT_EQ(cluster_.FactsOf(1).log_start, Offset(10));
+}
+
 TEST_F(ReplicaRetentionTest, RecordsExpiredChunksAsATrim) {
   cluster_.SetTopic("retention.ms", "1000");
   RunSeconds(10);
