@@ -409,6 +409,10 @@ class LiveTest(unittest.TestCase):
     def test_the_documented_consumer_survives_the_kill_of_its_broker(self):
         self.admin.create_topic('letters', 3)
         self.addCleanup(self.delete_everywhere, 'letters')
+        # The reset asks the leaders, which may not know the topic yet.
+        for address in BROKERS.values():
+            with barnabas.Admin(address) as admin:
+                wait_for('the topic', lambda: admin.list_topics('letters'))
         self.admin.reset_offsets('postage', 'letters', to='start')
         # The only address that the program has is also its coordinator.
         broker = self.admin.describe_group('postage').coordinator
