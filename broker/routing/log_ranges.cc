@@ -4,6 +4,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <type_traits>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -101,8 +102,13 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
             self->OnResponse(id, *response);
           });
         };
+    // The leader has answered the first call. A lookup by time may have to
+    // download records, and must leave the caller time to use the result.
+    const absl::Duration left = deadline_ - context_->clock->Monotonic();
     const absl::Duration timeout =
-        std::min(kTimeout, deadline_ - context_->clock->Monotonic());
+        std::is_same_v<Request, v1::OffsetsForTimesRequest>
+            ? std::min(kDownloadTimeout, 0.8 * left)
+            : std::min(kTimeout, left);
     if (id == context_->self) {
       const auto attempt = [context = context_, caller = caller_, local,
                             request, answer](bool may_wait) -> SharedDownload {

@@ -96,7 +96,7 @@ void AskHintedLeaders(NodeCaller* caller, CallKind kind, Request request,
                       Method method, Response* response) {
   // A silent leader may have been replaced. The last round waits for a slow
   // one.
-  absl::Duration patience = NodeCaller::kSilenceMax;
+  absl::Duration patience = NodeCaller::SilenceMaxOf(request);
   for (int round = 0; round < kLeaderRoundsMax; ++round, patience *= 2) {
     const auto elsewhere = LedElsewhere(*response);
     if (elsewhere.empty()) break;

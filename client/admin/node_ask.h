@@ -28,7 +28,7 @@ absl::StatusOr<Response> ReadPart(NodeCaller* caller, const Request& request,
         response.Clear();
         return (stub.*method)(context, request, &response);
       },
-      NodeCaller::kSilenceMax);
+      NodeCaller::SilenceMaxOf(request));
   if (!status.ok()) return status;
   return response;
 }

@@ -26,6 +26,8 @@ constexpr absl::Duration kUnreachableFor = absl::Seconds(2);
 constexpr absl::Duration kRenewalFor = absl::Seconds(2);
 // Timeout of an attempt to connect.
 constexpr absl::Duration kConnectFor = absl::Seconds(1);
+// Longer than a broker waits for a download.
+constexpr absl::Duration kLookupSilenceMax = absl::Seconds(12);
 // Most nodes from hints that are kept.
 constexpr size_t kEndpointsMax = 64;
 
@@ -39,6 +41,29 @@ bool MayPass(ErrorCode code) {
          code == ErrorCode::kShuttingDown || code == ErrorCode::kOverloaded ||
          code == ErrorCode::kQuotaExceeded ||
          code == ErrorCode::kCredentialsExpired;
+}
+
+// Whether the message, or a part of it, names a position by its time.
+bool HasTime(const google::protobuf::Message& message) {
+  const google::protobuf::Reflection& reflection = *message.GetReflection();
+  const auto* time = message.GetDescriptor()->FindFieldByName("timestamp_ms");
+  if (time != nullptr && (time->containing_oneof() == nullptr ||
+                          reflection.HasField(message, time)))
+    return true;
+  std::vector<const google::protobuf::FieldDescriptor*> fields;
+  reflection.ListFields(message, &fields);
+  for (const auto* field : fields) {
+    if (field->message_type() == nullptr) continue;
+    if (!field->is_repeated()) {
+      if (HasTime(reflection.GetMessage(message, field))) return true;
+      continue;
+    }
+    for (int i = 0; i < reflection.FieldSize(message, field); ++i) {
+      if (HasTime(reflection.GetRepeatedMessage(message, field, i)))
+        return true;
+    }
+  }
+  return false;
 }
 
 // Whether the token has expired, and no newer one can be expected.
@@ -253,6 +278,11 @@ absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt,
   }
 }
 
+absl::Duration NodeCaller::SilenceMaxOf(
+    const google::protobuf::Message& request) {
+  return HasTime(request) ? kLookupSilenceMax : kSilenceMax;
+}
+
 absl::Status NodeCaller::CallAndReport(CallKind kind,
                                        const google::protobuf::Message& request,
                                        const Attempt& attempt) {
@@ -260,7 +290,8 @@ absl::Status NodeCaller::CallAndReport(CallKind kind,
   // A write may have taken effect, so it is not sent to another node.
   const absl::Status status =
       Call(kind, attempt,
-           kind == CallKind::kRead ? kSilenceMax : absl::InfiniteDuration());
+           kind == CallKind::kRead ? SilenceMaxOf(request)
+                                   : absl::InfiniteDuration());
   if (options_.on_admin_call) {
     options_.on_admin_call(
         {std::string(absl::StripPrefix(rpc::MethodOf(request), "/")), status,

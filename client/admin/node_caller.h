@@ -49,6 +49,10 @@ class NodeCaller {
 
   NodeCaller(const ClientOptions& options, std::vector<std::string> endpoints);
 
+  // How long a node may be silent after this read. It is longer for a lookup by
+  // time, which may have to download records.
+  static absl::Duration SilenceMaxOf(const google::protobuf::Message& request);
+
   // Blocks for `duration`.
   static void Pause(absl::Duration duration);
 

@@ -227,6 +227,17 @@ class FaultsTest(SharedCluster):
         self.assertEqual(
             ['1'] * 3, self.nodes.cli('consume times -g timed -e').split())
 
+    def test_a_seek_to_a_time_waits_for_a_slow_store(self):
+        names = self.objects(self.evicted('slow'))
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            with self.store.hanging(names):
+                seek = pool.submit(
+                    self.nodes.cli,
+                    'group seek slow -t slow --to @2020-01-01T00:00:00Z --yes')
+                # The store needs this time for its answer.
+                concurrent.futures.wait([seek], timeout=4)
+            seek.result()
+
     def test_a_poll_of_a_hanging_store_is_not_empty(self):
         names = self.objects(self.evicted('hanging'))
         poll = ("""rpc Poll -d '{"topic": {"name": "hanging"}, "partitions": """
