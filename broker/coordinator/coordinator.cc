@@ -43,7 +43,8 @@ Coordinator::Coordinator(Deps deps)
                  return std::make_shared<Shard>(
                      Shard::Deps{deps_.self, deps_.loop, &applier_, &metadata_,
                                  &counters_, deps_.clock, &router_,
-                                 &deps_.partitions->orphans()},
+                                 &deps_.partitions->orphans(),
+                                 &deps_.partitions->losses()},
                      partition, epoch);
                }}),
       transactions_(

@@ -262,6 +262,8 @@ void Shard::Report(const group::GroupCore::Replies& replies) const {
               << " in epoch " << rebalance.group_epoch() << ", because "
               << rebalance.reason();
   }
+  for (const auto& [queue, topic] : replies.deleted_jobs)
+    deps_.losses->Add(LossReports::OfDeletedJobs(queue, topic));
   for (const auto& [group, count] : replies.expired_offsets) {
     deps_.counters->expired->Add(count);
     LOG(INFO) << "Deleted " << count << " offsets of group " << group

@@ -29,6 +29,7 @@
 #include "broker/group/group_core.h"
 #include "broker/partition/aborted_orphans.h"
 #include "broker/partition/clock_watch.h"
+#include "broker/partition/loss_reports.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/transaction_calls.h"
 #include "storage/env/event_loop.h"
@@ -68,6 +69,7 @@ class Shard final : public LogRounds {
     ClockWatch* clock = nullptr;
     TransactionCalls* transactions = nullptr;
     AbortedOrphans* orphans = nullptr;
+    LossReports* losses = nullptr;
   };
 
   Shard(const Deps& deps, const std::shared_ptr<Partition>& partition,

@@ -238,8 +238,9 @@ void DeadLetterWriter::SetFault(const absl::Status& why) {
   LOG_IF(WARNING, !reported_)
       << "For " << owner_->Name() << ", " << fault_.message();
   reported_ = true;
-  owner_->context().SetLetterFault(owner_->queue(), owner_->partition().key(),
-                                   fault_);
+  owner_->context().SetFault(v1::HEALTH_KIND_DEAD_LETTERS_BLOCKED,
+                             owner_->queue(), owner_->partition().key(),
+                             fault_);
 }
 
 void DeadLetterWriter::ClearFault() {
@@ -254,8 +255,9 @@ void DeadLetterWriter::ClearFault() {
 
 void DeadLetterWriter::Stop() {
   if (!std::exchange(reported_, false)) return;
-  owner_->context().SetLetterFault(owner_->queue(), owner_->partition().key(),
-                                   absl::OkStatus());
+  owner_->context().SetFault(v1::HEALTH_KIND_DEAD_LETTERS_BLOCKED,
+                             owner_->queue(), owner_->partition().key(),
+                             absl::OkStatus());
 }
 
 }  // namespace barnabas::broker

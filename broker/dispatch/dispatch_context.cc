@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "barnabas/v1/cluster_admin.pb.h"
 #include "broker/partition/clock_watch.h"
 #include "broker/partition/partition_table.h"
 #include "proto/types/error.h"
@@ -127,30 +126,28 @@ void DispatchContext::EndWait() {
   CHECK_GE(waiting, 0) << "each wait ends only once";
 }
 
-void DispatchContext::SetLetterFault(const std::string& queue,
-                                     const TopicPartition& partition,
-                                     const absl::Status& why) {
+void DispatchContext::SetFault(v1::HealthKind kind, const std::string& queue,
+                               const TopicPartition& partition,
+                               const absl::Status& why) {
   absl::MutexLock lock(&mutex_);
-  if (why.ok()) {
-    letter_faults_.erase({queue, partition});
-  } else {
-    letter_faults_[{queue, partition}] = why;
-  }
+  auto& partitions = faults_[{kind, queue}];
+  partitions[partition] = why;
+  if (why.ok()) partitions.erase(partition);
+  if (partitions.empty()) faults_.erase({kind, queue});
 }
 
 void DispatchContext::AddFindings(internal::v1::BrokerFaults* faults) const {
+  // Of each kind.
   constexpr int kNamedQueuesMax = 20;
   absl::MutexLock lock(&mutex_);
-  const std::string* previous = nullptr;
-  int named = 0;
-  for (const auto& [where, why] : letter_faults_) {
-    if (previous != nullptr && *previous == where.first) continue;
-    if (++named > kNamedQueuesMax) return;
-    previous = &where.first;
+  std::map<v1::HealthKind, int> named;
+  for (const auto& [what, partitions] : faults_) {
+    if (++named[what.first] > kNamedQueuesMax) continue;
+    const absl::Status& why = partitions.begin()->second;
     internal::v1::BrokerFinding* const finding = faults->add_findings();
     finding->set_level(v1::HEALTH_LEVEL_WARNING);
-    finding->set_kind(v1::HEALTH_KIND_DEAD_LETTERS_BLOCKED);
-    finding->set_subject("queue " + where.first);
+    finding->set_kind(what.first);
+    finding->set_subject("queue " + what.second);
     finding->set_message(std::string(why.message()));
     finding->set_hint(HintOf(why));
   }

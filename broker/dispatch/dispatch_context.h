@@ -20,6 +20,7 @@
 #include "absl/time/time.h"
 #include "barnabas/internal/v1/controller.pb.h"
 #include "barnabas/internal/v1/queue_state.pb.h"
+#include "barnabas/v1/cluster_admin.pb.h"
 #include "broker/peer/peer_router.h"
 #include "broker/queue/queue_partition.h"
 #include "broker/requests/broker_context.h"
@@ -105,10 +106,11 @@ class DispatchContext {
     settlements_[static_cast<size_t>(action)]->Add(count);
   }
 
-  // Notes why a partition cannot write its dead letters. OK removes the note.
-  void SetLetterFault(const std::string& queue, const TopicPartition& partition,
-                      const absl::Status& why);
-  // Adds a warning for each such queue.
+  // Notes why a partition has stopped, or cannot write its dead letters. OK
+  // removes the note.
+  void SetFault(v1::HealthKind kind, const std::string& queue,
+                const TopicPartition& partition, const absl::Status& why);
+  // Adds a warning for each such queue and kind.
   void AddFindings(internal::v1::BrokerFaults* faults) const;
 
  private:
@@ -126,8 +128,9 @@ class DispatchContext {
   // No other lock is taken while this one is held.
   mutable absl::Mutex mutex_;
   std::map<std::string, int64_t> partition_counts_ ABSL_GUARDED_BY(mutex_);
-  std::map<std::pair<std::string, TopicPartition>, absl::Status> letter_faults_
-      ABSL_GUARDED_BY(mutex_);
+  std::map<std::pair<v1::HealthKind, std::string>,
+           std::map<TopicPartition, absl::Status>>
+      faults_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace barnabas::broker

@@ -79,7 +79,8 @@ LedPartition::LedPartition(DispatchContext* context, std::string queue,
       progress_({}, context->limits().partition),
       reader_(context, queue_, partition, &progress_,
               std::bind_front(&LedPartition::ResumeAfter, this)),
-      letters_(this) {
+      letters_(this),
+      health_(this) {
   context_->AddPartitions(queue_, 1);
 }
 
@@ -168,6 +169,7 @@ absl::Status LedPartition::Restore(const CoordinatorAnswer& answer) {
   progress_.Configure(queue::SettingsOf(image, queue_));
   RETURN_IF_ERROR(progress_.Load(answer, context_->Now()));
   if (!answer.progress().has_end()) return absl::OkStatus();
+  health_.OnStored(progress_.ShowsWork());
   const int64_t offsets = progress_.Rewind(
       {positions.log_start, positions.log_end},
       [&](LeaderEpoch epoch) { return partition_->EndOfEpoch(epoch); });
@@ -227,6 +229,7 @@ void LedPartition::End(const absl::Status& why) {
   context_->AddUnfinished(-std::exchange(counted_, 0));
   context_->AddPartitions(queue_, -1);
   letters_.Stop();
+  health_.OnEnded(why);
   loop_->Cancel(timer_);
   if (wait_ != nullptr) std::exchange(wait_, nullptr)->Cancel();
   FailWaiters(ended_);
@@ -252,6 +255,7 @@ absl::Status LedPartition::Refresh() {
   LOG_IF(WARNING, removed > 0)
       << "Retention or a trim has removed " << removed << " offsets below "
       << removed_end_ << " before " << Name() << " finished them";
+  if (removed > 0) health_.ReportRemoval();
   return absl::OkStatus();
 }
 
@@ -301,6 +305,7 @@ void LedPartition::Tick() {
   if (!loaded_) return;
   if (!std::exchange(used_, false)) reader_.ReleaseBatches();
   if (!Refresh().ok()) return;
+  health_.Tick();
   Continue();
   // After an interrupted trim, no follower ever confirms the log start (Q9).
   const Offset log_start = reader_.readable().begin;
@@ -389,6 +394,12 @@ void LedPartition::AwaitRecords() {
 
 absl::Status LedPartition::Obstacle() const {
   RETURN_IF_ERROR(letters_.fault());
+  if (progress_.settings().paused &&
+      (progress_.unfinished().size() > 0 ||
+       progress_.end() < reader_.readable().end)) {
+    return MakeError(ErrorCode::kLimitExceeded, "the queue is paused",
+                     "`barnabas queue resume QUEUE`");
+  }
   const UnreadableRanges::Range* const range = reader_.FindUnreadableWork();
   if (range != nullptr && !range->EndsSoon(context_->Monotonic()))
     return range->Cause();
@@ -511,6 +522,10 @@ void LedPartition::Write() {
   CoordinatorCall& call = write_.emplace();
   call.set_queue(queue_);
   internal::v1::StoreProgressCall& store = *call.mutable_store();
+  // Only Tick sets the mark, because the unread offsets may be markers.
+  if (progress_.totals().has_backlog() && loaded_)
+    progress_.NoteBacklog(reader_.readable().end);
+  write_shows_work_ = progress_.ShowsWork();
   store = progress_.TakeWrite(context_->Now());
   store.set_topic_id(partition_->key().topic.ToString());
   store.set_partition(partition_->key().partition.value());
@@ -541,6 +556,7 @@ void LedPartition::OnWritten(const absl::Status& status) {
   if (!status.ok()) return End(status);
   CHECK(write_.has_value()) << "each write is answered once";
   write_.reset();
+  health_.OnStored(write_shows_work_);
   confirmed_at_ = sent_at_;
   for (const Done& done : std::exchange(awaiting_write_, {})) done(status);
   Continue();

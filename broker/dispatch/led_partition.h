@@ -27,6 +27,7 @@
 #include "absl/time/time.h"
 #include "broker/dispatch/dead_letter_writer.h"
 #include "broker/dispatch/dispatch_context.h"
+#include "broker/dispatch/partition_health.h"
 #include "broker/dispatch/queue_reader.h"
 #include "broker/queue/queue_partition.h"
 #include "broker/requests/read_wait.h"
@@ -107,6 +108,7 @@ class LedPartition : public std::enable_shared_from_this<LedPartition> {
   queue::QueuePartition& progress() { return progress_; }
   QueueReader& reader() { return reader_; }
   DeadLetterWriter& letters() { return letters_; }
+  const PartitionHealth& health() const { return health_; }
   // "queue NAME in partition 0 of TOPIC", for messages.
   std::string Name() const;
 
@@ -142,6 +144,7 @@ class LedPartition : public std::enable_shared_from_this<LedPartition> {
   queue::QueuePartition progress_;
   QueueReader reader_;
   DeadLetterWriter letters_;
+  PartitionHealth health_;
   uint64_t queue_id_ = 0;
   // The version of the metadata from which the settings are.
   LogIndex settings_version_{-1};
@@ -167,6 +170,7 @@ class LedPartition : public std::enable_shared_from_this<LedPartition> {
   std::optional<CoordinatorCall> write_;
   absl::Duration sent_at_ = -absl::InfiniteDuration();
   std::vector<Done> awaiting_write_;
+  bool write_shows_work_ = false;
   // The next write begins at this time, or when the present one ends.
   absl::Duration write_at_ = absl::InfiniteDuration();
   bool write_posted_ = false;

@@ -130,6 +130,7 @@ ReadStatus DescribeProgress(LedPartition& led, int32_t records_max,
   described->set_accepted(progress.totals().accepted());
   described->set_dead_letters(progress.totals().dead_letters());
   described->set_removed(progress.totals().removed());
+  described->set_stopped(led.health().stopped());
   ListUnfinished(led, records_max, described);
   return absl::OkStatus();
 }
@@ -218,6 +219,8 @@ ReadStatus ApplyPartitionCall(LedPartition& led, const QueueLeaderCall& call,
     if (may_wait && planned.download() != nullptr) return planned.status();
     if (!planned.ok()) break;
   }
+  answer->mutable_requeued()->set_room(
+      std::max<int64_t>(led.reader().AdmitRoom(), 0));
   // A caller continues at the first error, and would repeat the later records.
   absl::StatusOr<bool> unfinished = false;
   for (const int64_t offset : call.requeue().offsets()) {

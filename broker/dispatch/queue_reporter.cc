@@ -21,6 +21,7 @@ constexpr absl::Duration kReportPatience = absl::Seconds(2);
 struct TopicProgress {
   v1::QueueProgress sum;
   int64_t oldest_age_ms = 0;
+  int64_t stopped = 0;
   absl::Status error;
 
   void Add(const v1::QueueProgress& part, int64_t now_ms) {
@@ -32,6 +33,7 @@ struct TopicProgress {
     sum.set_accepted(sum.accepted() + part.accepted());
     sum.set_dead_letters(sum.dead_letters() + part.dead_letters());
     sum.set_removed(sum.removed() + part.removed());
+    if (part.stopped()) ++stopped;
     if (part.oldest_timestamp_ms() > 0) {
       oldest_age_ms =
           std::max(oldest_age_ms, now_ms - part.oldest_timestamp_ms());
@@ -138,6 +140,12 @@ void QueueReporter::Add(const v1::DescribeQueueResponse& described) {
           sum.delayed());
     gauge("barnabas_queue_dead",
           "Records whose dead letter is not written yet.", sum.dead());
+    gauge("barnabas_queue_paused", "1 while the queue is paused.",
+          described.queue().paused());
+    gauge("barnabas_queue_stopped_partitions",
+          "Partitions that deliver no new records, because too many records "
+          "are unfinished.",
+          progress.stopped);
     gauge("barnabas_queue_oldest_age_seconds",
           "Age of the oldest record that the queue has not finished.",
           static_cast<double>(progress.oldest_age_ms) / kSecondMs);

@@ -145,6 +145,15 @@ void QueueRouter::Requeue(access::Caller caller, v1::RequeueRequest request,
                                         deadline, std::move(done)});
 }
 
+void QueueRouter::RemoveTopics(access::Caller caller,
+                               v1::RemoveQueueTopicsRequest request,
+                               absl::Duration deadline,
+                               Done<v1::RemoveQueueTopicsResponse> done) {
+  Route(v1::OPERATION_DELETE,
+        RemoveTopicsCall{std::move(caller), std::move(request), deadline,
+                         std::move(done)});
+}
+
 void QueueRouter::Delete(access::Caller caller, v1::DeleteQueueRequest request,
                          absl::Duration deadline,
                          Done<v1::DeleteQueueResponse> done) {

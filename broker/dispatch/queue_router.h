@@ -56,6 +56,9 @@ class QueueRouter {
              absl::Duration deadline, Done<v1::ResetQueueResponse> done);
   void Requeue(access::Caller caller, v1::RequeueRequest request,
                absl::Duration deadline, Done<v1::RequeueResponse> done);
+  void RemoveTopics(access::Caller caller, v1::RemoveQueueTopicsRequest request,
+                    absl::Duration deadline,
+                    Done<v1::RemoveQueueTopicsResponse> done);
   // It leaves the settings of the queue.
   void Delete(access::Caller caller, v1::DeleteQueueRequest request,
               absl::Duration deadline, Done<v1::DeleteQueueResponse> done);

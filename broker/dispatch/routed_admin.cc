@@ -1,4 +1,4 @@
-// DescribeQueue, ResetQueue, Requeue and DeleteQueue.
+// DescribeQueue, ResetQueue, Requeue, RemoveQueueTopics and DeleteQueue.
 #include <glog/logging.h>
 
 #include <algorithm>
@@ -9,6 +9,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/dispatch/routed_calls.h"
+#include "broker/group/queue_members.h"
+#include "broker/group/queue_store.h"
 #include "broker/queue/queue_settings.h"
 #include "broker/requests/topic_lookup.h"
 #include "metadata/config/effective.h"
@@ -55,6 +57,13 @@ void FindQueue(const std::shared_ptr<Call>& call, Next next) {
       });
 }
 
+absl::Status NotInQueue(const std::string& queue, const std::string& topic) {
+  return MakeError(
+      ErrorCode::kInvalidRequest,
+      absl::StrCat("queue ", queue, " does not read topic ", topic),
+      "`barnabas queue list` shows the topics of each queue");
+}
+
 // Returns a topic of the queue that the caller may read.
 absl::StatusOr<const image::TopicState*> FindQueueTopic(
     const image::ClusterImage& image, const access::Caller& caller,
@@ -65,10 +74,7 @@ absl::StatusOr<const image::TopicState*> FindQueueTopic(
   for (const internal::v1::QueueTopic& each : value.topics()) {
     if (each.name() == topic->name) return topic;
   }
-  return MakeError(
-      ErrorCode::kInvalidRequest,
-      absl::StrCat("queue ", queue, " does not read topic ", topic->name),
-      "`barnabas queue list` shows the topics of each queue");
+  return NotInQueue(queue, topic->name);
 }
 
 void DescribeSettings(const image::ClusterImage& image,
@@ -78,8 +84,7 @@ void DescribeSettings(const image::ClusterImage& image,
   v1::QueueSummary& summary = *response.mutable_queue();
   summary.set_name(call->queue->name());
   summary.set_members(found.members_size());
-  for (const std::string& topic : TopicsOf(found.value()))
-    summary.add_topics(topic);
+  group::AddTopicNames(found.value(), &summary);
   CompleteSummary(image, caller, &summary);
   for (v1::QueueMember member : found.members()) {
     auto& topics = *member.mutable_topics();
@@ -230,6 +235,44 @@ absl::Status RequeueFound(const std::shared_ptr<RequeueCall>& call,
   return absl::OkStatus();
 }
 
+absl::Status RemoveFound(const std::shared_ptr<RemoveTopicsCall>& call,
+                         const CoordinatorAnswer& found) {
+  const auto& names = call->request.topics();
+  const RoutedQueue::Topics present = TopicsOf(found.value());
+  for (const std::string& name : names) {
+    // The topic may have been deleted.
+    RETURN_IF_ERROR(Authorize(call->caller, v1::OPERATION_READ,
+                              ImageOf(*call->queue), access::Topic(name)));
+    if (std::count(present.begin(), present.end(), name) == 0)
+      return NotInQueue(call->queue->name(), name);
+  }
+  const auto& topics = found.value().topics();
+  if (std::all_of(topics.begin(), topics.end(), [&](const auto& topic) {
+        return topic.members_only() ||
+               std::count(names.begin(), names.end(), topic.name()) > 0;
+      })) {
+    return MakeError(ErrorCode::kInvalidRequest,
+                     "the workers of the queue would have no topic",
+                     "add another topic first, or delete the queue");
+  }
+  for (const v1::QueueMember& member : found.members())
+    RETURN_IF_ERROR(group::CheckNotRead(member, names));
+  if (call->request.dry_run()) {
+    call->Succeed();
+    return absl::OkStatus();
+  }
+  CoordinatorCall removal;
+  *removal.mutable_remove()->mutable_names() = names;
+  call->queue->CallCoordinator(
+      std::move(removal), call->deadline, [call](const auto& removed) {
+        if (!removed.ok()) return call->done(removed.status());
+        const auto& gone = call->request.topics();
+        ForgetProgress(call->queue, {gone.begin(), gone.end()},
+                       [call] { call->Succeed(); });
+      });
+  return absl::OkStatus();
+}
+
 absl::Status DeleteFound(const std::shared_ptr<DeleteCall>& call,
                          const CoordinatorAnswer& found) {
   CoordinatorCall deletion;
@@ -266,13 +309,18 @@ void CompleteSummary(const image::ClusterImage& image,
   const auto is_hidden = [&](const std::string& topic) {
     return !access::MaySee(image.rules(), caller, access::Topic(topic));
   };
-  auto& topics = *summary->mutable_topics();
-  summary->set_topics_hidden(
-      std::any_of(topics.begin(), topics.end(), is_hidden));
-  topics.erase(std::remove_if(topics.begin(), topics.end(), is_hidden),
-               topics.end());
-  const std::string letters =
-      queue::SettingsOf(image, summary->name()).dead_letter_topic;
+  summary->set_topics_hidden(std::any_of(summary->topics().begin(),
+                                         summary->topics().end(), is_hidden));
+  for (auto* topics :
+       {summary->mutable_topics(), summary->mutable_member_topics()}) {
+    topics->erase(std::remove_if(topics->begin(), topics->end(), is_hidden),
+                  topics->end());
+  }
+  const queue::QueueSettings settings =
+      queue::SettingsOf(image, summary->name());
+  summary->set_paused(settings.paused);
+  *summary->mutable_retries() = queue::RetriesOf(settings);
+  const std::string& letters = settings.dead_letter_topic;
   // Whoever may read the settings sees the name there too.
   if (!is_hidden(letters) ||
       access::Permits(image.rules(), caller, v1::OPERATION_DESCRIBE_CONFIGS,
@@ -330,6 +378,17 @@ void RouteQueueCall(const std::shared_ptr<RequeueCall>& call) {
   if (call->request.offsets_size() > queue::kListedRecordsMax)
     return call->done(TooManyListed("the number of offsets"));
   FindQueue(call, RequeueFound);
+}
+
+void RouteQueueCall(const std::shared_ptr<RemoveTopicsCall>& call) {
+  const int count = call->request.topics_size();
+  if (count == 0 || count > queue::kPartitionsMax) {
+    return call->done(MakeError(
+        ErrorCode::kInvalidRequest,
+        absl::StrCat("the request names ", count, " topics"),
+        absl::StrCat("name from 1 to ", queue::kPartitionsMax, " topics")));
+  }
+  FindQueue(call, RemoveFound);
 }
 
 void RouteQueueCall(const std::shared_ptr<DeleteCall>& call) {

@@ -37,6 +37,8 @@ using DescribeCall =
     QueueCallState<v1::DescribeQueueRequest, v1::DescribeQueueResponse>;
 using ResetCall = QueueCallState<v1::ResetQueueRequest, v1::ResetQueueResponse>;
 using RequeueCall = QueueCallState<v1::RequeueRequest, v1::RequeueResponse>;
+using RemoveTopicsCall =
+    QueueCallState<v1::RemoveQueueTopicsRequest, v1::RemoveQueueTopicsResponse>;
 using DeleteCall =
     QueueCallState<v1::DeleteQueueRequest, v1::DeleteQueueResponse>;
 
@@ -46,6 +48,7 @@ void RouteQueueCall(const std::shared_ptr<SettleCall>& call);
 void RouteQueueCall(const std::shared_ptr<DescribeCall>& call);
 void RouteQueueCall(const std::shared_ptr<ResetCall>& call);
 void RouteQueueCall(const std::shared_ptr<RequeueCall>& call);
+void RouteQueueCall(const std::shared_ptr<RemoveTopicsCall>& call);
 void RouteQueueCall(const std::shared_ptr<DeleteCall>& call);
 
 // Makes the leaders drop the progress in these topics, and then calls `done`. A
@@ -54,8 +57,8 @@ void ForgetProgress(const std::shared_ptr<RoutedQueue>& queue,
                     const RoutedQueue::Topics& topics,
                     std::function<void()> done);
 
-// Removes the topics that the caller may not describe, and adds the dead-letter
-// topic.
+// Removes the topics that the caller may not describe, and adds what the
+// settings say.
 void CompleteSummary(const image::ClusterImage& image,
                      const access::Caller& caller, v1::QueueSummary* summary);
 

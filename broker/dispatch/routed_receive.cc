@@ -145,11 +145,13 @@ absl::Status RoutedReceive::PlanPass(const internal::v1::QueueValue& value,
   topics_.clear();
   errors_.clear();
   throttled_ = absl::OkStatus();
+  topics_hidden_ = false;
   // The rules may have changed while the call waited.
   RETURN_IF_ERROR(Authorize(caller_, v1::OPERATION_READ, image_,
                             access::Group(queue_->name())));
   absl::Status refusal;
   for (const internal::v1::QueueTopic& topic : value.topics()) {
+    if (topic.members_only()) continue;
     const access::Resource resource = access::Topic(topic.name());
     const absl::Status allowed = access::CheckUnnamed(
         image_.rules(), caller_, v1::OPERATION_READ, resource);
@@ -157,8 +159,9 @@ absl::Status RoutedReceive::PlanPass(const internal::v1::QueueValue& value,
     const image::TopicState* const state = image_.FindTopic(topic.name());
     if (allowed.ok()) {
       topics_.push_back(topic.name());
-    } else if (state != nullptr &&
-               access::MaySee(image_.rules(), caller_, resource)) {
+    } else if (!access::MaySee(image_.rules(), caller_, resource)) {
+      topics_hidden_ = true;
+    } else if (state != nullptr) {
       errors_[{state->id, PartitionIndex(0)}] = allowed;
     }
   }
@@ -323,6 +326,7 @@ void RoutedReceive::Return(const TopicPartition& partition,
 
 v1::ReceiveResponse RoutedReceive::ResponseWithErrors() const {
   v1::ReceiveResponse response;
+  response.set_topics_hidden(topics_hidden_);
   for (const auto& [key, error] : errors_) {
     if (response.errors_size() == kPartitionErrorsMax) break;
     v1::QueuePartitionError& entry = *response.add_errors();

@@ -73,6 +73,7 @@ class RoutedReceive : public std::enable_shared_from_this<RoutedReceive> {
   std::map<TopicPartition, absl::Status> errors_;
   // The refusal of a quota, if there was one.
   absl::Status throttled_;
+  bool topics_hidden_ = false;
   // Whether a leader has shown that the topics were outdated.
   bool outdated_ = false;
   bool has_repeated_ = false;

@@ -202,6 +202,12 @@ void SendSettlements(const std::shared_ptr<SettleCall>& call,
          records = part.records](absl::StatusOr<LeaderAnswer> answer) {
           if (answer.ok() && std::ssize(answer->outcomes()) != records)
             answer = MalformedPeerMessage();
+          // A worker would repeat the settlement until its lease ends.
+          if (CodeOf(answer.status()) == ErrorCode::kUnknownTopic) {
+            answer = MakeError(ErrorCode::kLeaseLost,
+                               "the queue no longer has the topic of the token",
+                               "nothing is left to settle");
+          }
           if (answer.ok()) {
             SetOutcomes(answer->outcomes(), indexes, call.get());
           } else {

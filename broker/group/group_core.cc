@@ -79,7 +79,7 @@ absl::StatusOr<std::optional<std::vector<Batch>>> GroupCore::Plan(
   const bool tick = now.monotonic - last_tick_ >= kTick / 2;
   if (tick) {
     last_tick_ = now.monotonic;
-    queues_.Sweep(metadata_.image, now_);
+    replies_.deleted_jobs.merge(queues_.Sweep(metadata_.image, now_));
     Sweep();
   }
   HandleQueue();

@@ -129,6 +129,8 @@ class GroupCore {
     // For the log and for metrics, by group.
     std::vector<std::pair<std::string, v1::Rebalance>> rebalances;
     std::vector<std::pair<std::string, int32_t>> expired_offsets;
+    // Queues, each with a deleted topic in which it had work left.
+    std::set<std::pair<std::string, std::string>> deleted_jobs;
     int64_t committed_offsets = 0;
     int64_t refused_offsets = 0;
   };
@@ -280,7 +282,7 @@ class GroupCore {
   absl::StatusOr<internal::v1::QueueValue> FindQueue(const std::string& name);
   // Returns whether the queue was missing.
   absl::StatusOr<bool> CreateQueue(const std::string& name,
-                                   const TopicNames& topics);
+                                   const TopicNames& topics, bool from_kafka);
   absl::Status DeleteQueue(const std::string& name);
   // A name belongs either to a group or to a queue.
   absl::Status CheckNoQueue(const Group& group);

@@ -57,15 +57,21 @@ absl::StatusOr<QueueAnswer> GroupCore::Answer(const QueueCall& call) {
     return answer;
   }
   if (call.has_create()) {
-    ASSIGN_OR_RETURN(const bool created,
-                     CreateQueue(name, call.create().names()));
+    ASSIGN_OR_RETURN(
+        const bool created,
+        CreateQueue(name, call.create().names(), call.from_kafka()));
     answer.set_created(created);
   }
   ASSIGN_OR_RETURN(*answer.mutable_value(), FindQueue(name));
   if (call.has_load())
     return queues_.Load(name, call.load(), DrawId(seed_), metadata_.image);
   if (call.has_remove()) {
-    RETURN_IF_ERROR(queue_members_.CheckEmpty(name));
+    // Kafka changes the offsets only of a group without members.
+    if (call.from_kafka()) RETURN_IF_ERROR(queue_members_.CheckEmpty(name));
+    QueueAnswer joined;
+    queue_members_.Describe(name, &joined);
+    for (const v1::QueueMember& member : joined.members())
+      RETURN_IF_ERROR(CheckNotRead(member, call.remove().names()));
     queues_.RemoveTopics(name, call.remove().names(), metadata_.image);
     ASSIGN_OR_RETURN(*answer.mutable_value(), FindQueue(name));
   }
@@ -77,8 +83,9 @@ absl::StatusOr<QueueAnswer> GroupCore::AnswerHeartbeat(const QueueCall& call) {
   const internal::v1::QueueHeartbeatCall& heartbeat = call.heartbeat();
   RETURN_IF_ERROR(queue_members_.Check(call.queue(), heartbeat));
   if (heartbeat.subscribes() && heartbeat.member().epoch() >= 0) {
-    RETURN_IF_ERROR(
-        CreateQueue(call.queue(), heartbeat.member().topics()).status());
+    RETURN_IF_ERROR(CreateQueue(call.queue(), heartbeat.member().topics(),
+                                /*from_kafka=*/true)
+                        .status());
   }
   return queue_members_.Apply(call.queue(), heartbeat, metadata_.image, now_);
 }
@@ -92,7 +99,7 @@ QueueAnswer GroupCore::ListQueues(const v1::ListQueuesRequest& request) {
     v1::QueueSummary& summary = page[name];
     summary.set_name(name);
     summary.set_members(static_cast<int32_t>(queue_members_.Count(name)));
-    for (const auto& topic : value.topics()) summary.add_topics(topic.name());
+    AddTopicNames(value, &summary);
     if (std::ssize(page) > request.queues_max()) {
       page.erase(std::prev(page.end()));
       answer.mutable_list()->set_more(true);
@@ -113,11 +120,12 @@ absl::StatusOr<internal::v1::QueueValue> GroupCore::FindQueue(
 }
 
 absl::StatusOr<bool> GroupCore::CreateQueue(const std::string& name,
-                                            const TopicNames& topics) {
+                                            const TopicNames& topics,
+                                            bool from_kafka) {
   const bool is_new = !queues_.Find(name).has_value();
   if (is_new) RETURN_IF_ERROR(CheckNoGroup(name));
-  RETURN_IF_ERROR(
-      queues_.AddTopics(name, topics, DrawId(seed_), metadata_.image));
+  RETURN_IF_ERROR(queues_.AddTopics(name, topics, from_kafka, DrawId(seed_),
+                                    metadata_.image));
   return is_new;
 }
 

@@ -45,6 +45,19 @@ absl::Status CheckShareMember(const v1::QueueMember& member) {
 
 }  // namespace
 
+absl::Status CheckNotRead(const v1::QueueMember& member,
+                          const TopicNames& topics) {
+  const auto read =
+      std::find_first_of(topics.begin(), topics.end(), member.topics().begin(),
+                         member.topics().end());
+  if (read == topics.end()) return absl::OkStatus();
+  return MakeError(ErrorCode::kGroupNotEmpty,
+                   absl::StrCat("the share consumer ", member.id(), " on ",
+                                member.host(), " reads topic ", *read),
+                   "stop it first; one that was killed is removed after "
+                   "share.session.timeout.ms");
+}
+
 const QueueMembers::Member* QueueMembers::FindMember(
     const std::string& name, const std::string& id) const {
   const auto found = queues_.find(name);

@@ -21,6 +21,12 @@
 
 namespace barnabas::group {
 
+using TopicNames = google::protobuf::RepeatedPtrField<std::string>;
+
+// GROUP_NOT_EMPTY if the member reads one of the topics.
+absl::Status CheckNotRead(const v1::QueueMember& member,
+                          const TopicNames& topics);
+
 class QueueMembers {
  public:
   using Heartbeat = internal::v1::QueueHeartbeatCall;

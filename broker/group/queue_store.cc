@@ -4,13 +4,15 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/queue/queue_settings.h"
 #include "broker/queue/queue_types.h"
+#include "metadata/image/features.h"
 #include "proto/types/error.h"
 
 namespace barnabas::group {
 namespace {
 
-constexpr absl::Duration kProgressSweepInterval = absl::Seconds(10);
+constexpr absl::Duration kProgressSweepInterval = absl::Seconds(2);
 
 std::string QueueKey(const std::string& name) {
   return EncodeKey({RecordType::kQueue, name, "", {}});
@@ -29,7 +31,38 @@ absl::Status Fenced(const std::string& name) {
                    "try again in a moment");
 }
 
+bool IsFromCreateQueue(const QueueStore::Value& value, const std::string& name,
+                       const image::ClusterImage& image) {
+  if (value.origin() != QueueStore::Value::ORIGIN_UNSPECIFIED)
+    return value.origin() == QueueStore::Value::ORIGIN_CREATE_QUEUE;
+  // The queue is from before level 19. CreateQueue has given it these settings,
+  // unless the cluster had them, and the first is unknown to Kafka's tools.
+  const auto is_set = [&](const char* key) {
+    return image.Settings(image::ConfigScope::kGroup, name).contains(key) ||
+           image.Settings(image::ConfigScope::kCluster, "").contains(key);
+  };
+  return is_set(queue::kBackoffKey) && is_set(queue::kLeasedMaxKey) &&
+         is_set(queue::kDeadLetterTopicKey);
+}
+
+// The name of a topic that was created again is not stored with its new id.
+std::string NameOfDeleted(const std::string& id,
+                          const QueueStore::Value& value) {
+  for (const internal::v1::QueueTopic& topic : value.topics()) {
+    if (topic.topic_id() == id || value.topics_size() == 1) return topic.name();
+  }
+  return "with the id " + id;
+}
+
 }  // namespace
+
+void AddTopicNames(const internal::v1::QueueValue& value,
+                   v1::QueueSummary* summary) {
+  for (const internal::v1::QueueTopic& topic : value.topics()) {
+    summary->add_topics(topic.name());
+    if (topic.members_only()) summary->add_member_topics(topic.name());
+  }
+}
 
 bool QueueStore::NeedsNextRound(const QueueCall& call) const {
   if (call.has_load())
@@ -87,15 +120,25 @@ void QueueStore::Put(const std::string& name, Value value) {
 }
 
 absl::Status QueueStore::AddTopics(const std::string& name,
-                                   const TopicNames& topics, uint64_t new_id,
+                                   const TopicNames& topics, bool from_kafka,
+                                   uint64_t new_id,
                                    const image::ClusterImage& image) {
   const std::optional<Value>& present = Find(name);
   std::map<std::string, internal::v1::QueueTopic> all;
   if (present.has_value()) {
     for (const auto& topic : present->topics()) all[topic.name()] = topic;
   }
+  const bool stores_readers =
+      image::LevelOf(image, image::kMetadataFeature) >= image::kQueuePauseLevel;
+  const bool members_only = stores_readers && from_kafka &&
+                            present.has_value() &&
+                            IsFromCreateQueue(*present, name, image);
+  bool changed = !present.has_value();
   for (const std::string& topic : topics) {
     const auto [entry, added] = all.try_emplace(topic);
+    if (!added && (from_kafka || !entry->second.members_only())) continue;
+    changed = true;
+    entry->second.set_members_only(members_only);
     if (!added) continue;
     entry->second.set_name(topic);
     if (const image::TopicState* const state = image.FindTopic(topic)) {
@@ -104,9 +147,14 @@ absl::Status QueueStore::AddTopics(const std::string& name,
           static_cast<int32_t>(state->partitions.size()));
     }
   }
-  if (present.has_value() && std::ssize(all) == present->topics_size())
-    return absl::OkStatus();
+  if (!changed) return absl::OkStatus();
   Value value;
+  if (present.has_value()) {
+    value.set_origin(present->origin());
+  } else if (stores_readers) {
+    value.set_origin(from_kafka ? Value::ORIGIN_KAFKA
+                                : Value::ORIGIN_CREATE_QUEUE);
+  }
   value.set_id(present.has_value() ? present->id() : new_id);
   value.set_metadata_version(image.version().value());
   int64_t partitions = 0;
@@ -242,25 +290,41 @@ absl::Status QueueStore::Store(const std::string& name,
   return absl::OkStatus();
 }
 
-void QueueStore::Sweep(const image::ClusterImage& image, const Instant& now) {
-  if (!sweeps_ || now.monotonic < swept_at_ + kProgressSweepInterval) return;
+std::set<std::pair<std::string, std::string>> QueueStore::Sweep(
+    const image::ClusterImage& image, const Instant& now) {
+  if (!sweeps_ || now.monotonic < swept_at_ + kProgressSweepInterval) return {};
   sweeps_ = false;
   swept_at_ = now.monotonic;
-  std::set<std::pair<std::string, std::string>> deleted;
-  table_->Scan(KeyPrefix(RecordType::kProgress), "",
-               [&](std::string_view key, std::string_view) {
-                 const auto decoded = table_->Checked(DecodeKey(key));
-                 if (!decoded.has_value()) return false;
-                 const TopicId id =
-                     TopicId::Parse(decoded->name).value_or(TopicId());
-                 if (image.FindTopic(id) == nullptr)
-                   deleted.emplace(decoded->group, decoded->name);
-                 return true;
-               });
-  for (const auto& [name, topic_id] : deleted) {
+  // By queue and topic id: whether the progress has unread records.
+  std::map<std::pair<std::string, std::string>, bool> deleted;
+  table_->Scan(
+      KeyPrefix(RecordType::kProgress), "",
+      [&](std::string_view key, std::string_view bytes) {
+        const auto decoded = table_->Checked(DecodeKey(key));
+        if (!decoded.has_value()) return false;
+        const TopicId id = TopicId::Parse(decoded->name).value_or(TopicId());
+        if (image.FindTopic(id) != nullptr) return true;
+        const Progress progress = Parsed<Progress>(bytes).value_or(Progress());
+        deleted[{decoded->group, decoded->name}] |=
+            progress.end().has_backlog();
+        return true;
+      });
+  std::set<std::pair<std::string, std::string>> unfinished;
+  for (const auto& [place, has_backlog] : deleted) {
+    const auto& [name, topic_id] = place;
+    bool has_work = has_backlog;
+    table_->Scan(KeyPrefix(RecordType::kProgressRow, name, topic_id), "",
+                 [&](std::string_view, std::string_view) {
+                   has_work = true;
+                   return false;
+                 });
+    if (has_work)
+      unfinished.emplace(name,
+                         NameOfDeleted(topic_id, Find(name).value_or(Value())));
     table_->PermitSplit();
     DeleteProgress(name, topic_id);
   }
+  return unfinished;
 }
 
 }  // namespace barnabas::group

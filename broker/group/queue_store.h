@@ -14,18 +14,23 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "barnabas/internal/v1/queue_state.pb.h"
 #include "broker/group/group_table.h"
+#include "broker/group/queue_members.h"
 #include "metadata/image/cluster_image.h"
 
 namespace barnabas::group {
 
 using QueueCall = internal::v1::QueueCoordinatorCall;
 using QueueAnswer = internal::v1::QueueCoordinatorAnswer;
-using TopicNames = google::protobuf::RepeatedPtrField<std::string>;
+
+// Lists the topics of a queue in its summary.
+void AddTopicNames(const internal::v1::QueueValue& value,
+                   v1::QueueSummary* summary);
 
 class QueueStore {
  public:
@@ -41,10 +46,12 @@ class QueueStore {
   // Visits the queues of the earlier rounds.
   void ForEach(absl::FunctionRef<void(const std::string&, const Value&)> visit);
 
-  // Adds the missing topics, and creates a missing queue with `new_id`. Error:
-  // GROUP_FULL.
+  // Adds the missing topics, and creates a missing queue with `new_id`. Only
+  // members read the topics that Kafka's clients add to a queue of CreateQueue
+  // (Q12). Error: GROUP_FULL.
   absl::Status AddTopics(const std::string& name, const TopicNames& topics,
-                         uint64_t new_id, const image::ClusterImage& image);
+                         bool from_kafka, uint64_t new_id,
+                         const image::ClusterImage& image);
   // These four need an existing queue.
   void RemoveTopics(const std::string& name, const TopicNames& topics,
                     const image::ClusterImage& image);
@@ -60,8 +67,10 @@ class QueueStore {
                      const internal::v1::StoreProgressCall& store);
 
   // Sweep deletes the progress in deleted topics. Call it first in a round.
+  // It returns each queue and topic whose progress had work left.
   void OnTopicsChanged() { sweeps_ = true; }
-  void Sweep(const image::ClusterImage& image, const Instant& now);
+  std::set<std::pair<std::string, std::string>> Sweep(
+      const image::ClusterImage& image, const Instant& now);
 
  private:
   using Progress = internal::v1::ProgressValue;

@@ -2,12 +2,28 @@
 
 #include <glog/logging.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "barnabas/v1/cluster_admin.pb.h"
 #include "proto/types/text.h"
 
 namespace barnabas::broker {
+
+LossReports::Loss LossReports::OfDeletedJobs(const std::string& queue,
+                                             const std::string& topic) {
+  return {"queue " + queue,
+          "the deletion of topic " + topic + " has removed unfinished jobs",
+          "produce them again, or restore the topic from a backup; redriven "
+          "jobs are still in the dead-letter topic, see "
+          "docs/reference/queue-details.md"};
+}
+
+bool LossReports::IsPending(const Loss& loss) {
+  absl::MutexLock lock(&mutex_);
+  return std::any_of(pending_.begin(), pending_.end(),
+                     [&](const Pending& each) { return each.loss == loss; });
+}
 
 void LossReports::Add(Loss loss) {
   LOG(ERROR) << "Records may be lost ("

@@ -36,8 +36,13 @@ class LossReports {
     bool operator==(const Loss&) const = default;
   };
 
+  // The leader of a partition or the coordinator of the queue finds this loss.
+  static Loss OfDeletedJobs(const std::string& queue, const std::string& topic);
+
   // Call it once for each event. A confirmed loss is otherwise reported again.
   void Add(Loss loss);
+  // Whether the controllers have yet to store it.
+  bool IsPending(const Loss& loss);
 
   // `stores` is whether the controllers store losses. `now` is monotonic.
   void Fill(bool stores, absl::Duration now,

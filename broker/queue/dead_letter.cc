@@ -23,6 +23,8 @@ CauseText TextOf(Cause cause) {
       return {"expired", "the last delivery was not settled in time"};
     case Cause::kCorrupt:
       return {"corrupt", "the record cannot be decoded"};
+    case Cause::kRemoved:
+      return {"removed", "the record was deleted after its redrive"};
     case Cause::kReleased:
     case Cause::kReturned:
     case Cause::kNone:

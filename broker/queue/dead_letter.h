@@ -6,7 +6,7 @@
 //   __dlq.errors.topic, .partition, .offset   the record (KIP-1191)
 //   __dlq.errors.group, .delivery.count       the queue, and its deliveries
 //   __dlq.errors.message                      the worker's reason, or the cause
-//   barnabas.dlq.cause       rejected, released, expired or corrupt
+//   barnabas.dlq.cause       rejected, released, expired, corrupt or removed
 //   barnabas.dlq.topic.id    the id of the record's topic
 //   barnabas.dlq.timestamp   the time of the record, if it could be read
 //   barnabas.dlq.omitted     only without the record's content: why

@@ -93,6 +93,7 @@ int64_t QueuePartition::Expire(const Instant& now) {
 }
 
 int64_t QueuePartition::LeaseRoom() const {
+  if (settings_.paused) return 0;
   return std::max<int64_t>(settings_.leased_max - unfinished_.leased(), 0);
 }
 
@@ -156,7 +157,7 @@ void QueuePartition::DeliverNew(Offset offset, uint64_t key,
 void QueuePartition::Admit(Offset offset, uint64_t key) {
   CHECK(offset >= end()) << "a new record is not below the end";
   Advance(offset.Next());
-  unfinished_.Put(offset, {.key = key});
+  Wait(offset, {.key = key});
 }
 
 void QueuePartition::Advance(Offset end) {
@@ -209,10 +210,11 @@ Outcome QueuePartition::Settle(Offset offset, const Settlement& settlement,
         MonotonicMs(now) + settlement.duration_ms.value_or(settings_.lease_ms);
     unfinished_.Put(offset, std::move(record));
   } else if (action == Action::kReturn) {
-    unfinished_.Put(offset, {.cause = Cause::kReturned,
-                             .deliveries = std::max(record.deliveries - 1, 0),
-                             .lease = record.lease,
-                             .key = record.key});
+    Wait(offset, {.cause = Cause::kReturned,
+                  .requeued = record.requeued,
+                  .deliveries = std::max(record.deliveries - 1, 0),
+                  .lease = record.lease,
+                  .key = record.key});
   } else {
     Fail(offset, std::move(record),
          action == Action::kReject ? Cause::kRejected : Cause::kReleased,
@@ -237,15 +239,16 @@ void QueuePartition::Fail(Offset offset, Unfinished record, Cause cause,
   record.state = State::kWaiting;
   record.due_ms = delay_ms > 0 ? MonotonicMs(now) + delay_ms : 0;
   record.note = nullptr;
+  Wait(offset, std::move(record));
+}
+
+void QueuePartition::Wait(Offset offset, Unfinished record) {
+  waiting_from_ = std::min(waiting_from_, offset);
   unfinished_.Put(offset, std::move(record));
 }
 
 int64_t QueuePartition::BackoffMs(int32_t deliveries, uint64_t seed) const {
-  constexpr int32_t kDoublingsMax = 30;
-  const int64_t minimum = settings_.backoff_ms_min;
-  const int64_t delay_ms =
-      std::min(minimum << std::clamp(deliveries - 1, 0, kDoublingsMax),
-               std::max<int64_t>(settings_.backoff_ms_max, minimum));
+  const int64_t delay_ms = BackoffMsOf(settings_, deliveries);
   return delay_ms +
          static_cast<int64_t>(SplitMix64(seed) % (delay_ms / 10 + 1));
 }
@@ -258,6 +261,18 @@ void QueuePartition::GiveUp(Offset offset, Unfinished record) {
   record.state = State::kDead;
   record.due_ms = 0;
   unfinished_.Put(offset, std::move(record));
+}
+
+bool QueuePartition::Lose(Offset offset) {
+  Unfinished record = *unfinished_.Find(offset);
+  CHECK(record.state == State::kWaiting) << "only a waiting record is lost";
+  if (!record.requeued || settings_.dead_letter_topic.empty()) {
+    unfinished_.Erase(offset);
+    return true;
+  }
+  record.cause = Cause::kRemoved;
+  GiveUp(offset, std::move(record));
+  return false;
 }
 
 void QueuePartition::CountDeadLetter() {
@@ -322,22 +337,35 @@ void QueuePartition::Requeue(Offset offset, uint64_t key) {
     unfinished_.Erase(offset);
     CountDeadLetter();
   }
-  unfinished_.Put(offset, {.key = key});
+  Wait(offset, {.requeued = settings_.traces_removals, .key = key});
 }
 
 int64_t QueuePartition::RemoveBelow(Offset start) {
   int64_t removed = std::max<int64_t>(start.value() - end().value(), 0);
   Advance(start);
-  if (unfinished_.HasBelow(start)) {
+  if (waiting_from_ < start) {
     for (const Offset offset :
-         unfinished_.List({Offset(0), start}, kAllRecords)) {
-      if (unfinished_.Find(offset)->state != State::kWaiting) continue;
-      unfinished_.Erase(offset);
-      ++removed;
+         unfinished_.List({waiting_from_, start}, kAllRecords)) {
+      if (unfinished_.Find(offset)->state == State::kWaiting && Lose(offset))
+        ++removed;
     }
+    waiting_from_ = start;
   }
   stored_end_.set_removed(stored_end_.removed() + removed);
+  if (removed > 0 && settings_.traces_removals)
+    stored_end_.set_removal_unreported(true);
   return removed;
+}
+
+void QueuePartition::NoteRemovalReported() {
+  stored_end_.set_removal_unreported(false);
+  end_changed_ = true;
+}
+
+void QueuePartition::NoteBacklog(Offset readable_end) {
+  const bool has_backlog = end() < readable_end;
+  end_changed_ |= has_backlog != stored_end_.has_backlog();
+  stored_end_.set_has_backlog(has_backlog);
 }
 
 int64_t QueuePartition::Rewind(OffsetRange log, EndOfEpoch end_of_epoch) {

@@ -13,6 +13,8 @@
 //   leased   return                                      waiting, one less
 //   leased   release or expiry, with deliveries left     waiting, delayed
 //   leased   the same without, or reject                 dead
+//   waiting  the log loses it                            finished
+//   waiting  the same after a Requeue                    dead
 //   dead     FinishDead; at once without a topic for it  finished
 //   dead     Requeue; also from finished                 waiting
 //
@@ -114,8 +116,8 @@ class QueuePartition {
   void DeliverNew(Offset offset, uint64_t key, const Grant& grant);
   void Admit(Offset offset, uint64_t key);
   void Advance(Offset end);
-  // The log has no record at an unfinished offset.
-  void Drop(Offset offset) { unfinished_.Erase(offset); }
+  // The log has no record at a waiting offset.
+  void Drop(Offset offset) { Lose(offset); }
   // A waiting record, or the one at the end, cannot be delivered.
   void GiveUpCorrupt(Offset offset, std::string_view reason);
 
@@ -134,8 +136,16 @@ class QueuePartition {
   // For a finished or dead record.
   void Requeue(Offset offset, uint64_t key);
   // The log no longer has the offsets below `start`. Leased and dead records
-  // remain. Returns how many offsets were not finished.
+  // remain. Returns how many offsets it has finished without a result.
   int64_t RemoveBelow(Offset start);
+  // The report of all removals so far is stored.
+  void NoteRemovalReported();
+  // Stores whether there are unread records below `readable_end`.
+  void NoteBacklog(Offset readable_end);
+  // Whether the next write shows any work that is left to do.
+  bool ShowsWork() const {
+    return stored_end_.has_backlog() || unfinished_.size() > 0;
+  }
   // Goes back to the first offset at which `log` differs from the log that was
   // read so far. Returns by how many offsets.
   int64_t Rewind(OffsetRange log, EndOfEpoch end_of_epoch);
@@ -157,7 +167,10 @@ class QueuePartition {
   // Ends a delivery that has failed.
   void Fail(Offset offset, Unfinished record, Cause cause,
             const Settlement& settlement, uint64_t seed, const Instant& now);
+  void Wait(Offset offset, Unfinished record);
   void GiveUp(Offset offset, Unfinished record);
+  // The log has lost a waiting record. Returns false if it gets a letter.
+  bool Lose(Offset offset);
   void CountDeadLetter();
   int64_t BackoffMs(int32_t deliveries, uint64_t seed) const;
   void EraseFrom(Offset offset);
@@ -171,6 +184,8 @@ class QueuePartition {
   internal::v1::ProgressEnd stored_end_;
   bool end_changed_ = false;
   UnfinishedSet unfinished_;
+  // No record below it waits.
+  Offset waiting_from_{0};
 };
 
 }  // namespace barnabas::queue

@@ -1,8 +1,12 @@
 #include "broker/queue/queue_settings.h"
 
+#include <algorithm>
+
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "metadata/config/effective.h"
+#include "metadata/image/features.h"
 #include "proto/types/error.h"
 
 namespace barnabas::queue {
@@ -22,7 +26,45 @@ QueueSettings SettingsOf(const image::ClusterImage& image,
           .ordered = config.queue_order() == "key",
           .dead_letter_topic = config.errors_deadletterqueue_topic_name(),
           .copies_records =
-              config.errors_deadletterqueue_copy_record_enable() == "true"};
+              config.errors_deadletterqueue_copy_record_enable() == "true",
+          .paused = config.queue_paused() == "true",
+          .traces_removals = image::LevelOf(image, image::kMetadataFeature) >=
+                             image::kQueuePauseLevel};
+}
+
+int64_t BackoffMsOf(const QueueSettings& settings, int32_t deliveries) {
+  constexpr int32_t kDoublingsMax = 30;
+  const int64_t minimum = settings.backoff_ms_min;
+  return std::min(minimum << std::clamp(deliveries - 1, 0, kDoublingsMax),
+                  std::max<int64_t>(settings.backoff_ms_max, minimum));
+}
+
+v1::Retries RetriesOf(const QueueSettings& settings) {
+  v1::Retries retries;
+  retries.set_deliveries(settings.deliveries_max);
+  for (int32_t failed = 1; failed < settings.deliveries_max; ++failed)
+    retries.set_duration_ms(retries.duration_ms() +
+                            BackoffMsOf(settings, failed));
+  return retries;
+}
+
+absl::StatusOr<int32_t> DeliveriesFor(const QueueSettings& settings,
+                                      int64_t retry_ms) {
+  // The highest value of the setting.
+  constexpr int32_t kDeliveriesMax = 1000;
+  int32_t deliveries = 1;
+  int64_t covered_ms = 0;
+  while (covered_ms < retry_ms && deliveries < kDeliveriesMax)
+    covered_ms += BackoffMsOf(settings, deliveries++);
+  if (covered_ms >= retry_ms) return deliveries;
+  return MakeError(
+      ErrorCode::kInvalidSetting,
+      absl::StrCat("with this back-off, the limit of ", kDeliveriesMax,
+                   " deliveries retries a record for only ",
+                   absl::FormatDuration(absl::Milliseconds(covered_ms))),
+      absl::StrCat("raise ", settings.backoff_ms_min == 0
+                                 ? "queue.backoff.min.ms (--backoff)"
+                                 : "queue.backoff.max.ms (--backoff-max)"));
 }
 
 bool IsQueueSetting(std::string_view key) {

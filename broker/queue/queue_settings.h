@@ -6,7 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "barnabas/v1/queues.pb.h"
 #include "metadata/config/start_rule.h"
 #include "metadata/image/cluster_image.h"
 
@@ -14,6 +15,10 @@ namespace barnabas::queue {
 
 inline constexpr char kDeadLetterTopicKey[] =
     "errors.deadletterqueue.topic.name";
+inline constexpr char kDeliveriesKey[] = "share.delivery.count.limit";
+inline constexpr char kBackoffKey[] = "queue.backoff.min.ms";
+inline constexpr char kBackoffMaxKey[] = "queue.backoff.max.ms";
+inline constexpr char kLeasedMaxKey[] = "share.partition.max.record.locks";
 // The setting of a topic that may get dead letters.
 inline constexpr char kTakesDeadLettersKey[] =
     "errors.deadletterqueue.group.enable";
@@ -33,10 +38,22 @@ struct QueueSettings {
   // Empty if there is none.
   std::string dead_letter_topic = {};
   bool copies_records = false;
+  bool paused = false;
+  // Whether a removed record gets a report, or a letter if it was requeued.
+  // This begins with level 19, so that an upgrade can wait for good health.
+  bool traces_removals = false;
 };
 
 QueueSettings SettingsOf(const image::ClusterImage& image,
                          std::string_view queue);
+
+// The delay after so many failed deliveries, without its random part.
+int64_t BackoffMsOf(const QueueSettings& settings, int32_t deliveries);
+v1::Retries RetriesOf(const QueueSettings& settings);
+// The fewest deliveries whose delays add up to `retry_ms`. INVALID_SETTING if
+// the back-off is too short for that.
+absl::StatusOr<int32_t> DeliveriesFor(const QueueSettings& settings,
+                                      int64_t retry_ms);
 
 // Whether a setting of the scope `group` is for queues.
 bool IsQueueSetting(std::string_view key);

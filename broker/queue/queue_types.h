@@ -45,6 +45,8 @@ enum class Cause : uint8_t {
   kReturned = 3,
   kRejected = 4,
   kCorrupt = 5,
+  // The log has lost a requeued record. Requires level 19.
+  kRemoved = 6,
 };
 enum class Outcome : uint8_t {
   kSettled = 0,

@@ -3,7 +3,6 @@
 #include <glog/logging.h>
 
 #include <algorithm>
-#include <limits>
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
@@ -53,7 +52,7 @@ void UpdateFirstOfKey(const UnfinishedSet& records,
 bool SharesRun(const Unfinished& a, const Unfinished& b) {
   return a.lease == b.lease && a.state == b.state && a.cause == b.cause &&
          a.deliveries == b.deliveries && a.due_ms == b.due_ms &&
-         (a.key == 0) == (b.key == 0) &&
+         (a.key == 0) == (b.key == 0) && a.requeued == b.requeued &&
          (a.state != State::kDead || a.note == b.note);
 }
 
@@ -62,6 +61,7 @@ void BeginRun(Offset offset, const Unfinished& record, const Instant& now,
   run->set_offset(offset.value());
   run->set_deliveries(record.deliveries);
   run->set_lease(record.lease);
+  run->set_requeued(record.requeued);
   if (record.session != 0) {
     run->set_cause(static_cast<int32_t>(Cause::kExpired));
     return;
@@ -79,7 +79,7 @@ bool IsValid(const Run& run, int32_t row, Offset end) {
          run.count() <= kRowSpan - first.value() % kRowSpan &&
          run.count() <= end.value() - first.value() && RowOf(first) == row &&
          run.state() >= 0 && run.state() <= static_cast<int>(State::kDead) &&
-         run.cause() >= 0 && run.cause() <= static_cast<int>(Cause::kCorrupt) &&
+         run.cause() >= 0 && run.cause() <= static_cast<int>(Cause::kRemoved) &&
          run.deliveries() >= 0 && run.deliveries() <= INT16_MAX &&
          run.due_ms() >= 0 &&
          (run.keys().empty() || run.keys_size() == run.count());
@@ -88,6 +88,7 @@ bool IsValid(const Run& run, int32_t row, Offset end) {
 Unfinished RecordOf(const Run& run, const Instant& now) {
   Unfinished record{.state = static_cast<State>(run.state()),
                     .cause = static_cast<Cause>(run.cause()),
+                    .requeued = run.requeued(),
                     .deliveries = run.deliveries(),
                     .lease = run.lease()};
   // The limit applies if the clock of the earlier leader was far ahead.
@@ -121,7 +122,6 @@ void UnfinishedSet::Put(Offset offset, Unfinished record) {
     Unindex(offset, entry);
   } else {
     ++size_;
-    floor_ = std::min(floor_, offset);
     if (record.key != 0) {
       // A record that is unfinished again goes before the others of its key.
       const std::optional<Offset> first = FirstOfKey(record.key);
@@ -197,15 +197,6 @@ std::vector<Offset> UnfinishedSet::List(OffsetRange range,
   std::sort(offsets.begin(), offsets.end());
   offsets.resize(std::min(offsets.size(), count_max));
   return offsets;
-}
-
-bool UnfinishedSet::HasBelow(Offset offset) {
-  if (offset <= floor_) return false;
-  floor_ = Offset(std::numeric_limits<int64_t>::max());
-  for (const Row& row : rows_) {
-    if (!row.empty()) floor_ = std::min(floor_, row.begin()->first);
-  }
-  return floor_ < offset;
 }
 
 void UnfinishedSet::TakeChangedRows(const Instant& now, Rows* rows) {

@@ -38,6 +38,8 @@ inline int64_t MonotonicMs(const Instant& now) {
 struct Unfinished {
   State state = State::kWaiting;
   Cause cause = Cause::kNone;
+  // A redrive has passed its dead letter, so it needs a new one if it is lost.
+  bool requeued = false;
   int32_t deliveries = 0;
   // The monotonic time at which the lease or the delay ends. 0 without either.
   int64_t due_ms = 0;
@@ -79,8 +81,6 @@ class UnfinishedSet {
   bool HasKey(uint64_t key) const { return FirstOfKey(key).has_value(); }
   // The first offsets in `range`, in order.
   std::vector<Offset> List(OffsetRange range, size_t count_max) const;
-  // Takes constant time unless the answer is yes or the records have moved on.
-  bool HasBelow(Offset offset);
 
   bool changed() const { return changed_.any(); }
   // Adds the rows that have changed since the last call.
@@ -109,8 +109,6 @@ class UnfinishedSet {
   int64_t size_ = 0;
   int64_t leased_ = 0;
   int64_t reasons_ = 0;
-  // No record is below it.
-  Offset floor_{0};
 };
 
 }  // namespace barnabas::queue

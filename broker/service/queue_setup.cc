@@ -1,5 +1,6 @@
 #include "broker/service/queue_setup.h"
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -13,16 +14,22 @@
 #include "broker/dispatch/queue_router.h"
 #include "broker/queue/queue_settings.h"
 #include "broker/requests/topic_lookup.h"
+#include "metadata/config/effective.h"
+#include "metadata/config/quantity.h"
 #include "metadata/config/validate.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/internal_topics.h"
+#include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
 namespace {
 
 using SetupDone = std::function<void(const absl::Status&)>;
+
+// Twice a longer retention might not fit into the setting.
+constexpr int64_t kRetentionDoubledMsMax = int64_t{1} << 60;
 
 // Sends a request with one item to the controller, and passes on its result.
 template <typename Response, typename Request>
@@ -37,6 +44,15 @@ void WriteOneItem(const QueueSetup& setup, const access::Caller& caller,
           status.Update(FromProto(result.error()));
         done(status);
       });
+}
+
+// Returns -1 if the topic is missing, or deletes no record for its age.
+int64_t RetentionMsOf(const image::ClusterImage& image,
+                      const std::string& name) {
+  const image::TopicState* const topic = image.FindTopic(name);
+  if (topic == nullptr) return -1;
+  const auto config = config::EffectiveTopicConfigOf(image, topic->id);
+  return config.cleanup.deletes ? config.retention_ms : -1;
 }
 
 v1::AlterConfigRequest ChangeOfQueue(const std::string& queue) {
@@ -147,8 +163,8 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
     const image::SettingMap safe = {
         {config::kStartRuleKey, "earliest"},
         {"share.isolation.level", "read_committed"},
-        {"share.partition.max.record.locks", "10000"},
-        {"queue.backoff.min.ms", "1000"},
+        {queue::kLeasedMaxKey, "10000"},
+        {queue::kBackoffKey, "1000"},
         {queue::kDeadLetterTopicKey, "dlq." + name},
         {"errors.deadletterqueue.copy.record.enable", "true"}};
     for (const auto& [key, value] : safe) {
@@ -157,6 +173,7 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
       if (is_new_ && (own.contains(key) || !common.contains(key)))
         values.try_emplace(key, own.contains(key) ? own.at(key) : value);
     }
+    RETURN_IF_ERROR(PlanRetries(present, values));
     v1::AlterConfig& change = *settings_.mutable_changes(0);
     for (const auto& [key, value] : values) {
       v1::SettingValue& setting = *change.add_settings();
@@ -188,6 +205,37 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
                      access::Topic(letters_));
   }
 
+  // Completes `values`, which are the settings that the call stores.
+  absl::Status PlanRetries(const image::ClusterImage& present,
+                           image::SettingMap& values) {
+    queue::QueueSettings planned = queue::SettingsOf(present, request_.queue());
+    for (const auto& [key, field] :
+         {std::pair(queue::kDeliveriesKey, &planned.deliveries_max),
+          std::pair(queue::kBackoffKey, &planned.backoff_ms_min),
+          std::pair(queue::kBackoffMaxKey, &planned.backoff_ms_max)}) {
+      if (!values.contains(key)) continue;
+      const auto value = config::CanonicalValue(
+          *config::FindSetting(image::ConfigScope::kGroup, key),
+          values.at(key));
+      // The validation of all settings follows, and reports this error.
+      if (!value.ok()) return absl::OkStatus();
+      *field = static_cast<int32_t>(config::ParseInteger(*value).value_or(0));
+    }
+    if (request_.has_retry_ms()) {
+      if (request_.retry_ms() < 0 || values.contains(queue::kDeliveriesKey)) {
+        return MakeError(ErrorCode::kInvalidRequest,
+                         "the time for retries is negative, or comes with a "
+                         "number of deliveries",
+                         "give either a time or share.delivery.count.limit");
+      }
+      ASSIGN_OR_RETURN(planned.deliveries_max,
+                       queue::DeliveriesFor(planned, request_.retry_ms()));
+      values[queue::kDeliveriesKey] = absl::StrCat(planned.deliveries_max);
+    }
+    retries_ = queue::RetriesOf(planned);
+    return absl::OkStatus();
+  }
+
   void CreateLetterTopic() {
     if (letters_.empty() || image().FindTopic(letters_) != nullptr)
       return StoreSettings();
@@ -197,10 +245,25 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
     topic.set_name(letters_);
     topic.set_partitions(1);
     // The defaults of the cluster must not make the topic refuse letters.
-    for (const auto& [key, value] :
-         {std::pair(queue::kTakesDeadLettersKey, "true"),
-          std::pair("cleanup.policy", "delete"),
-          std::pair("schema.validation", "none")}) {
+    // A letter is not compressed, and has more headers than its record, so the
+    // limit of the record's topic would be too low.
+    image::SettingMap accepting = {
+        {queue::kTakesDeadLettersKey, "true"},
+        {"cleanup.policy", "delete"},
+        {"max.message.bytes", absl::StrCat(kBatchBytesMax)},
+        {"schema.validation", "none"}};
+    // The copy of a redriven record must outlast the record.
+    const image::ClusterImage present = image();
+    int64_t longest_ms = 0;
+    for (const std::string& name : topics_)
+      longest_ms = std::max(longest_ms, RetentionMsOf(present, name));
+    const int64_t usual_ms =
+        config::NewTopicConfigOf(present, {}).retention_ms();
+    if (usual_ms >= 0 && longest_ms > usual_ms / 2) {
+      accepting["retention.ms"] = absl::StrCat(
+          longest_ms > kRetentionDoubledMsMax ? longest_ms : 2 * longest_ms);
+    }
+    for (const auto& [key, value] : accepting) {
       v1::SettingValue& setting = *topic.add_settings();
       setting.set_key(key);
       setting.set_value(value);
@@ -276,7 +339,36 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
     v1::CreateQueueResponse response;
     response.set_created(created);
     response.set_dead_letter_topic(letters_);
+    *response.mutable_retries() = retries_;
+    AddWarnings(&response);
     done_(std::move(response));
+  }
+
+  void AddWarnings(v1::CreateQueueResponse* response) const {
+    const image::ClusterImage present = image();
+    const auto limit_of = [&](const std::string& name) -> int64_t {
+      const image::TopicState* const topic = present.FindTopic(name);
+      if (topic == nullptr) return 0;
+      const auto config = config::EffectiveTopicConfigOf(present, topic->id);
+      return std::min(config.message_bytes_max, config.segment_bytes);
+    };
+    for (const std::string& name : request_.topics()) {
+      const int64_t retention_ms = RetentionMsOf(present, name);
+      if (retention_ms < 0 || retention_ms >= retries_.duration_ms()) continue;
+      response->add_warnings(
+          absl::StrCat("retention can remove a failing record of topic ", name,
+                       " before its last retry; raise its retention.ms"));
+      break;
+    }
+    const int64_t limit = limit_of(letters_);
+    for (const std::string& name : request_.topics()) {
+      if (limit == 0 || limit_of(name) <= limit) continue;
+      return response->add_warnings(absl::StrCat(
+          "topic ", name, " accepts larger records than ", letters_,
+          ", so their dead letters will have no content; raise "
+          "max.message.bytes of ",
+          letters_, ", and its segment.bytes if that is lower"));
+    }
   }
 
   const QueueSetup setup_;
@@ -289,6 +381,7 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
   v1::AlterConfigRequest settings_;
   // The dead-letter topic after the call, or empty.
   std::string letters_;
+  v1::Retries retries_;
 };
 
 // The right to delete the queue covers its settings.

@@ -128,6 +128,11 @@ class QueuesService final : public v1::Queues::CallbackService {
                    v1::RequeueResponse* response) override {
     return Route(&QueueRouter::Requeue, call, request, response);
   }
+  Reactor* RemoveQueueTopics(GrpcCall* call,
+                             const v1::RemoveQueueTopicsRequest* request,
+                             v1::RemoveQueueTopicsResponse* response) override {
+    return Route(&QueueRouter::RemoveTopics, call, request, response);
+  }
 
   Reactor* CreateQueue(GrpcCall* call, const v1::CreateQueueRequest* request,
                        v1::CreateQueueResponse* response) override {

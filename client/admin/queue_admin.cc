@@ -136,6 +136,13 @@ absl::StatusOr<v1::RequeueResponse> QueueAdmin::Requeue(
   return response;
 }
 
+absl::StatusOr<v1::RemoveQueueTopicsResponse> QueueAdmin::RemoveQueueTopics(
+    const v1::RemoveQueueTopicsRequest& request) {
+  return Ask<v1::Queues, v1::RemoveQueueTopicsResponse>(
+      &caller_, request.dry_run() ? CallKind::kRead : CallKind::kWrite, request,
+      &v1::Queues::Stub::RemoveQueueTopics);
+}
+
 absl::StatusOr<v1::DeleteQueueResponse> QueueAdmin::DeleteQueue(
     const v1::DeleteQueueRequest& request) {
   return Ask<v1::Queues, v1::DeleteQueueResponse>(

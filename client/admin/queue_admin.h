@@ -34,6 +34,8 @@ class QueueAdmin {
   // The response has one result for each offset.
   absl::StatusOr<v1::RequeueResponse> Requeue(
       const v1::RequeueRequest& request);
+  absl::StatusOr<v1::RemoveQueueTopicsResponse> RemoveQueueTopics(
+      const v1::RemoveQueueTopicsRequest& request);
   absl::StatusOr<v1::DeleteQueueResponse> DeleteQueue(
       const v1::DeleteQueueRequest& request);
 

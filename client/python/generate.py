@@ -18,7 +18,7 @@ _FILES = ['google/rpc/code.proto', 'google/rpc/status.proto'] + [
     f'barnabas/v1/{name}.proto' for name in (
         'access', 'common', 'error', 'record', 'discovery', 'producer',
         'consumer', 'groups', 'queues', 'schemas', 'security',
-        'topic_admin', 'transactions')]
+        'topic_admin', 'transactions', 'setting', 'config_admin')]
 _CODE = re.compile(r'ERROR_CODE_(\w+) = (\d+) \[[^]]*retry: RETRY_CLASS_(\w+)')
 _TEMPLATE = '''\
 """The codes of error.proto. Written by generate.py; do not edit."""

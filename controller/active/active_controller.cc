@@ -362,6 +362,7 @@ view::HealthInputs ActiveController::DescribeHealth() const {
   inputs.clocks = clocks_.Wrong();
   inputs.now_ms = wall_ms_;
   inputs.findings = auto_moves_.findings();
+  inputs.notes = auto_moves_.notes();
   return inputs;
 }
 

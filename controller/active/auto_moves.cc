@@ -29,6 +29,8 @@ void AddMove(const image::ClusterImage& image, const balance::PlannedMove& move,
   }
   image::PartitionState after = before;
   after.placement.move_goal = move.goal;
+  if (!planner::Without(move.replicas, before.replicas).empty())
+    planner::RememberNamedReplicas(after);
   planner::BeginMove(move.replicas, settings.MinInSync(move.key.topic, before),
                      after);
   if (after == before) return;
@@ -57,6 +59,7 @@ void AutoMoves::OnPlanned(const Input& input, Plan plan, absl::Duration now) {
   if (plan == nullptr) return;
   observations_ = plan->observations;
   findings_ = plan->findings;
+  notes_ = plan->notes;
   next_ = next_yield_ = 0;
   if (!plan->moves.empty() || !plan->removals.empty() || !plan->yields.empty())
     plan_ = std::move(plan);

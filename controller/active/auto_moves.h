@@ -59,12 +59,14 @@ class AutoMoves {
                       absl::FunctionRef<bool(BrokerId)> connected);
 
   const std::vector<v1::HealthFinding>& findings() const { return findings_; }
+  const std::vector<v1::HealthFinding>& notes() const { return notes_; }
 
  private:
   std::map<BrokerId, balance::BrokerReport> reports_;
   absl::Duration manual_move_ = -absl::InfiniteDuration();
   std::shared_ptr<const balance::Observations> observations_;
   std::vector<v1::HealthFinding> findings_;
+  std::vector<v1::HealthFinding> notes_;
   std::optional<std::set<BrokerId>> steady_;
 
   // The last request, and how long its plan took.

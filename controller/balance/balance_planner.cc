@@ -32,7 +32,7 @@ BalancePlan PlanMoves(const BalanceInput& input) {
   DescribePlan(draft, schedule, plan);
   for (const ClusterModel::Broker& broker : model.brokers()) {
     // It stays during a restart, or it would return as a new broker.
-    if (broker.state->leaving &&
+    if (broker.leaving &&
         input.image.CountPartitionsOn(broker.state->id) == 0 &&
         model.DownTime(broker) >= model.settings().Confirmation())
       plan.removals.push_back(broker.state->id);

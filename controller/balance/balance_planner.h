@@ -43,6 +43,8 @@ struct BalanceInput {
   std::shared_ptr<const Observations> earlier = nullptr;
   // If set, the plan also has the requests of PlanPeriodicYields for them.
   std::optional<std::set<BrokerId>> steady = std::nullopt;
+  // Further brokers that count as leaving. Such a plan is only shown.
+  std::set<BrokerId> leaving = {};
 };
 
 struct PlannedMove {
@@ -61,6 +63,7 @@ struct BalancePlan {
   planner::Yields yields;
   v1::DescribeBalanceResponse status;
   std::vector<v1::HealthFinding> findings;
+  std::vector<v1::HealthFinding> notes;
   std::shared_ptr<const Observations> observations;
 };
 

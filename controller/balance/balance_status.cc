@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -10,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "controller/balance/advice.h"
 #include "controller/planner/replica_rules.h"
 
 namespace barnabas::balance {
@@ -22,9 +25,9 @@ int64_t Whole(double bytes) {
   return std::llround(std::clamp(bytes, 0.0, 1e18));
 }
 
-int32_t DiskPercent(const ClusterModel::Broker& broker) {
+int32_t DiskPercent(const ClusterModel::Broker& broker, double bytes) {
   return static_cast<int32_t>(
-      std::min(100.0, 100 * broker.reported_use / broker.capacity));
+      std::clamp(100 * bytes / broker.capacity, 0.0, 100.0));
 }
 
 std::string NameOf(const ClusterModel::Broker& broker) {
@@ -37,7 +40,7 @@ std::string SummaryOf(v1::BalanceGoal goal, const ClusterModel& model) {
   if (goal == v1::BALANCE_GOAL_REPLICAS) {
     int64_t replicas = 0;
     for (const ClusterModel::Broker& each : brokers) {
-      if (each.gone || each.state->leaving)
+      if (each.gone || each.leaving)
         replicas += model.image().CountPartitionsOn(each.state->id);
     }
     return absl::StrCat(replicas, " on brokers that are gone or leaving");
@@ -46,7 +49,7 @@ std::string SummaryOf(v1::BalanceGoal goal, const ClusterModel& model) {
   for (const int member : model.members()) {
     if (goal == v1::BALANCE_GOAL_RACKS) values.insert(placed[member].rack);
     if (goal == v1::BALANCE_GOAL_SPACE && brokers[member].reported)
-      values.insert(DiskPercent(brokers[member]));
+      values.insert(DiskPercent(brokers[member], brokers[member].reported_use));
     if (goal == v1::BALANCE_GOAL_LOAD)
       values.insert(brokers[member].load / (1 << 20));
     if (goal == v1::BALANCE_GOAL_COUNT)
@@ -76,55 +79,12 @@ std::string ReasonOf(const v1::BalanceMove& move, const ClusterModel& model) {
   const ClusterModel::Broker& from = model.BrokerOf(BrokerId(move.removing(0)));
   // In the order of the goals.
   const char* const causes[] = {
-      from.state->leaving  ? " is leaving"
+      from.leaving         ? " is leaving"
       : from.state->fenced ? " is gone"
                            : " was gone or leaving",
       " shares a rack with another replica", " has too little space",
       " has more load than others", " has more replicas than others"};
   return NameOf(from) + causes[move.goal() - 1];
-}
-
-// Returns the message and the hint. `name` is "topic:partition".
-std::pair<std::string, std::string> WordsOf(Obstacle obstacle,
-                                            const std::string& name) {
-  switch (obstacle) {
-    case Obstacle::kNoLeader:
-      return {name + " has no leader to copy from",
-              "start a broker that has its records, or give them up with "
-              "barnabas partition move and partition elect --unclean"};
-    case Obstacle::kManualMove:
-      return {"a user is moving " + name,
-              "if that move cannot end: barnabas partition cancel " + name};
-    case Obstacle::kNoSize:
-      return {"no replica has reported the size of " + name,
-              "wait, or check the log of its leader"};
-    case Obstacle::kNoBroker:
-      return {"no further broker can take a replica of " + name,
-              "add a broker, or start or undrain one"};
-    case Obstacle::kStalled:
-      return {"the copy of " + name +
-                  " does not advance, and no other broker can take it",
-              "check the new replica's log, and "
-              "replica.catchup.max.bytes.per.second"};
-    case Obstacle::kOutOfSync:
-      return {"a replica of " + name + " is not in sync",
-              "barnabas partition describe " + name};
-    case Obstacle::kPinned:
-      return {"a user has pinned " + name, "barnabas partition unpin " + name};
-    case Obstacle::kResting:
-      return {name + " has recently moved for space or load",
-              "wait, or barnabas partition move " + name};
-    case Obstacle::kNoReport:
-      return {"it has sent no fresh, valid report of its disk",
-              "wait, or check its log and its disk"};
-    case Obstacle::kNoSpace:
-      return {"it has too little space for " + name,
-              "free or enlarge its disk, or add a broker"};
-    case Obstacle::kFailedMove:
-      return {"a move to it has failed, so it gets none for a while",
-              "check its log and its disk; a restart ends the pause"};
-  }
-  return {};
 }
 
 class PlanDescription {
@@ -150,6 +110,7 @@ class PlanDescription {
     }
     for (v1::BalanceGoalStatus& goal : *plan_.status.mutable_goals())
       Conclude(goal);
+    DescribeDisks();
   }
 
  private:
@@ -163,10 +124,15 @@ class PlanDescription {
     const std::vector<BrokerId> after =
         running ? present : layout_.IdsOf(partition);
     if (before == after) return;
-    const bool awaits_old_replica = Without(state.adding, state.isr).empty() &&
-                                    !Without(present, state.isr).empty();
-    if (running && state.HasLeader() && !awaits_old_replica)
-      advancing_.insert(goal);
+    const bool copies = !Without(state.adding, state.isr).empty();
+    if (running && state.HasLeader()) {
+      if (copies && model_.BrokerOf(state.leader).pauses_copies) {
+        paused_.emplace(goal, partition);
+      } else if (copies ||
+                 planner::IsMoveCopied(state, model_.MinInSync(partition))) {
+        advancing_.insert(goal);
+      }
+    }
     v1::BalanceMove move;
     move.set_goal(goal);
     move.set_running(running);
@@ -199,36 +165,47 @@ class PlanDescription {
   }
 
   void AddObstacle(v1::BalanceGoal goal, const std::string& subject,
-                   const std::pair<std::string, std::string>& words,
-                   bool requested = false) {
+                   const Advice& advice, bool requested = false) {
     if (++obstacles_ > kObstaclesPerGoalMax) return;
     v1::BalanceObstacle& obstacle = *plan_.status.add_obstacles();
     obstacle.set_goal(goal);
     obstacle.set_subject(subject);
-    obstacle.set_message(words.first);
-    obstacle.set_hint(words.second);
-    if (goal != v1::BALANCE_GOAL_REPLICAS ||
-        !(requested || schedule_.IsOn(goal)))
+    obstacle.set_message(advice.message);
+    obstacle.set_hint(advice.hint);
+    if (!requested && !schedule_.IsOn(goal)) return;
+    if (goal != v1::BALANCE_GOAL_REPLICAS) {
+      // Each full disk has a note of its own.
+      if (goal != v1::BALANCE_GOAL_SPACE && !advice.passes &&
+          !note_.has_value())
+        note_ = {absl::StrCat(subject, ": ", advice.message), advice.hint};
       return;
+    }
     v1::HealthFinding& finding = plan_.findings.emplace_back();
     finding.set_level(v1::HEALTH_LEVEL_WARNING);
     finding.set_kind(v1::HEALTH_KIND_REPAIR_BLOCKED);
     finding.set_subject(subject);
-    finding.set_message("replicas are not replaced: " + words.first);
-    finding.set_hint(words.second);
+    finding.set_message("replicas are not replaced: " + advice.message);
+    finding.set_hint(advice.hint);
+  }
+
+  void AddNote(const std::string& subject, const std::string& message,
+               const std::string& hint) {
+    v1::HealthFinding& note = plan_.notes.emplace_back();
+    note.set_subject(subject);
+    note.set_message(message);
+    note.set_hint(hint);
   }
 
   void AddObstacles(v1::BalanceGoal goal) {
-    for (const auto& [its_goal, broker] : draft_.excesses()) {
-      if (its_goal != goal) continue;
-      const std::string subject = NameOf(model_.brokers()[broker]);
-      if (goal == v1::BALANCE_GOAL_SPACE) {
-        AddObstacle(
-            goal, subject,
-            {"its disk is too full, and no replica can leave it",
-             "add a broker, enlarge the disks, or lower the retention"});
-      } else {
-        AddObstacle(goal, subject,
+    if (goal == v1::BALANCE_GOAL_SPACE) {
+      for (const auto& [broker, why] : draft_.full_disks()) {
+        Advice advice = AdviceForFullDisk(model_, broker, why);
+        advice.message = "its disk is too full, and " + advice.message;
+        AddObstacle(goal, NameOf(model_.brokers()[broker]), advice);
+      }
+    } else if (goal == v1::BALANCE_GOAL_LOAD) {
+      for (const int broker : draft_.uneven_loads()) {
+        AddObstacle(goal, NameOf(model_.brokers()[broker]),
                     {"its load is uneven, and no move improves that",
                      "give the busiest topics more partitions"});
       }
@@ -239,15 +216,41 @@ class PlanDescription {
       return;
     for (const auto& [refusal, example] : draft_.refusals()) {
       if (refusal.goal != goal || obstacles_ > kObstaclesPerGoalMax) continue;
-      const std::string& topic = layout_.TopicOf(example.partition).name;
-      AddObstacle(
-          goal,
-          refusal.obstacle >= Obstacle::kNoReport
-              ? NameOf(model_.brokers()[refusal.subject])
-              : "topic " + topic,
-          WordsOf(refusal.obstacle,
-                  absl::StrCat(topic, ":", layout_.IndexOf(example.partition))),
-          example.kind == PlanDraft::Kind::kRequested);
+      AddObstacle(goal,
+                  refusal.obstacle >= Obstacle::kNoReport
+                      ? NameOf(model_.brokers()[refusal.subject])
+                      : "topic " + layout_.TopicOf(example.partition).name,
+                  AdviceFor(model_, goal, refusal.obstacle, example.partition),
+                  example.kind == PlanDraft::Kind::kRequested);
+    }
+  }
+
+  void DescribeDisks() {
+    v1::DescribeBalanceResponse& status = plan_.status;
+    const double limit = model_.settings().disk_share;
+    status.set_disk_percent_max(static_cast<int32_t>(std::lround(100 * limit)));
+    double unplaced = 0;
+    for (const int partition : draft_.unplaced()) {
+      status.set_unplaced_replicas(status.unplaced_replicas() + 1);
+      unplaced += draft_.CostOf(partition);
+    }
+    status.set_unplaced_bytes(Whole(unplaced));
+    for (int i = 0; i < status.brokers_size(); ++i) {
+      const ClusterModel::Broker& broker = model_.brokers()[i];
+      if (!broker.reported) continue;
+      status.mutable_brokers(i)->set_planned_disk_percent(
+          DiskPercent(broker, broker.used));
+      if (broker.reported_use <= limit * broker.capacity) continue;
+      Advice advice = AdviceForDisk(draft_, schedule_, i);
+      if (const auto paused = paused_.find(v1::BALANCE_GOAL_SPACE);
+          advice.passes && paused != paused_.end())
+        advice =
+            AdviceFor(model_, paused->first, Obstacle::kPaused, paused->second);
+      AddNote(
+          NameOf(broker),
+          absl::StrCat("its disk is above the limit of ",
+                       status.disk_percent_max(), " %, and ", advice.message),
+          advice.hint);
     }
   }
 
@@ -256,10 +259,14 @@ class PlanDescription {
     const bool idle = status.running_moves() + status.planned_moves() == 0;
     std::string wait = schedule_.WaitOf(goal);
     obstacles_ = 0;
+    note_.reset();
     if (!wait.empty() && wait == schedule_.outage()) {
-      AddObstacle(
-          goal, "brokers",
-          {wait, "start them, or barnabas broker decommission ID --move"});
+      AddObstacle(goal, "brokers", AdviceForOutage(schedule_));
+    }
+    if (const auto paused = paused_.find(goal); paused != paused_.end()) {
+      AddObstacle(goal, "topic " + layout_.TopicOf(paused->second).name,
+                  AdviceFor(model_, goal, Obstacle::kPaused, paused->second),
+                  /*requested=*/true);
     }
     const bool unplanned =
         idle && draft_.HasEnough() && goal > draft_.changes().back().goal;
@@ -268,7 +275,7 @@ class PlanDescription {
     if (unplanned) wait = "it is planned after the earlier goals";
     if (wait.empty() && draft_.awaited().contains(goal))
       wait = draft_.awaited().at(goal);
-    if (wait.empty() && status.running_moves() > 0)
+    if (wait.empty() && status.running_moves() > 0 && !paused_.contains(goal))
       wait = "its moves end when their other replicas are in sync";
     const bool moves =
         advancing_.contains(goal) ||
@@ -281,6 +288,11 @@ class PlanDescription {
                                             : v1::BALANCE_STATE_OFF);
     if (!moves && !wait.empty())
       absl::StrAppend(status.mutable_detail(), "; ", wait);
+    if (moves || !note_.has_value()) return;
+    // In the order of the goals.
+    const char* const names[] = {"replicas", "racks", "space", "load", "count"};
+    AddNote(absl::StrCat("goal ", names[goal - 1]),
+            "it is blocked by " + note_->message, note_->hint);
   }
 
   const PlanDraft& draft_;
@@ -290,8 +302,12 @@ class PlanDescription {
   BalancePlan& plan_;
 
   std::set<v1::BalanceGoal> advancing_;
+  // A partition of each goal whose copy is paused.
+  std::map<v1::BalanceGoal, int> paused_;
   // Those of the present goal, also the unlisted ones.
   int obstacles_ = 0;
+  // The first of them that needs an operator.
+  std::optional<Advice> note_;
 };
 
 }  // namespace
@@ -313,7 +329,8 @@ v1::DescribeBalanceResponse DescribeModel(const ClusterModel& model) {
         static_cast<int32_t>(model.image().CountPartitionsOn(placed.id)));
     row.set_preferred_leaders(static_cast<int32_t>(placed.leaders));
     row.set_bytes_per_second(Whole(broker.load));
-    if (broker.reported) row.set_disk_percent(DiskPercent(broker));
+    if (broker.reported)
+      row.set_disk_percent(DiskPercent(broker, broker.reported_use));
   }
   return status;
 }

@@ -9,7 +9,7 @@ namespace barnabas::balance {
 // Returns the present figures. Call it before the first step.
 v1::DescribeBalanceResponse DescribeModel(const ClusterModel& model);
 
-// Completes `plan.status`, and sets `plan.findings`.
+// Completes `plan.status`, and sets `plan.findings` and `plan.notes`.
 void DescribePlan(const PlanDraft& draft, const MoveSchedule& schedule,
                   BalancePlan& plan);
 

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <string>
 
-#include "controller/planner/replica_rules.h"
 #include "metadata/config/effective.h"
 
 namespace barnabas::balance {
@@ -20,6 +19,8 @@ constexpr absl::Duration kReportDelayMax = absl::Seconds(2);
 constexpr double kRateMax = 1e10;
 // The same for its size, so that sums fit into 64 bits: 100 TB.
 constexpr double kReplicaBytesMax = 1e14;
+// A copy may show no progress until it has a batch of this size.
+constexpr double kCopyStepBytes = 1 << 20;
 
 bool IsWellFormed(const LoadReport& report) {
   return report.disk_total_bytes() > 0 && report.disk_reserve_bytes() >= 0 &&
@@ -54,7 +55,8 @@ ClusterModel::ClusterModel(const BalanceInput& input)
       layout_(
           input.image, planner::AllTopics(input.image),
           [this](const image::BrokerState& state) { return Observe(state); }),
-      partitions_(layout_.size()) {
+      partitions_(layout_.size()),
+      topic_settings_(input.image) {
   next_->first = earlier_->first;
   next_->last = now();
   next_->manual_move = std::max(earlier_->manual_move, input.manual_move);
@@ -69,6 +71,21 @@ ClusterModel::ClusterModel(const BalanceInput& input)
     FindSize(i);
     AverageRates(i);
     Count(i, 1);
+    CountRetained(i);
+  }
+}
+
+// Otherwise two full disks could each wait for the space of the other one.
+void ClusterModel::CountRetained(int partition) {
+  const image::PartitionState& state = layout_.StateOf(partition);
+  if (state.removing.empty() ||
+      !planner::Without(state.adding, state.isr).empty() ||
+      planner::IsMoveCopied(state, MinInSync(partition)))
+    return;
+  for (const BrokerId id : state.removing) {
+    Broker& broker = brokers_[layout_.NumberOf(id)];
+    broker.retained += BytesOn(partition, id);
+    broker.used += BytesOn(partition, id);
   }
 }
 
@@ -91,9 +108,16 @@ planner::ImageLayout::Broker ClusterModel::Observe(
   }
   Broker& broker = brokers_.emplace_back(Broker{&state, &observed});
   broker.gone = DownTime(broker) >= DownTimeMax(broker);
+  broker.leaving = state.leaving || input_.leaving.contains(state.id);
+  const int64_t rate = config::BrokerConfigOf(image(), state.id)
+                           .replica_catchup_max_bytes_per_second();
+  broker.pauses_copies =
+      rate >= 0 &&
+      static_cast<double>(rate) * absl::ToDoubleSeconds(settings_.Stall()) <
+          kCopyStepBytes;
 
   using Role = planner::ImageLayout::Role;
-  if (broker.gone || state.leaving) return {state.id, Role::kDeparting};
+  if (broker.gone || broker.leaving) return {state.id, Role::kDeparting};
   if (!state.AcceptsNewReplicas()) return {state.id, Role::kPassive};
   members_.push_back(static_cast<int>(brokers_.size()) - 1);
   return {state.id, Role::kMember};
@@ -205,6 +229,25 @@ void ClusterModel::AverageRates(int partition) {
       before.produced + weight * (rates.produced - before.produced);
   rates.fetched = before.fetched + weight * (rates.fetched - before.fetched);
   if (rates.produced + rates.fetched >= 1) next_->rates.emplace(key, rates);
+}
+
+bool ClusterModel::NeedsReplica(int partition, int without) const {
+  const image::PartitionState& state = layout_.StateOf(partition);
+  const int32_t minimum = MinInSync(partition);
+  if (std::ssize(state.isr) >= minimum) return false;
+  int32_t expected = 0;
+  for (const int each : layout_.ReplicasOf(partition)) {
+    const Broker& broker = brokers_[each];
+    const BrokerId id = broker.state->id;
+    const bool is_new = planner::Contains(state.adding, id) ||
+                        !planner::Contains(state.replicas, id);
+    const bool restarts = !broker.gone && !broker.full &&
+                          now() - broker.observed->changed < settings_.stable;
+    if (each != without &&
+        (is_new || restarts || planner::Contains(state.isr, id)))
+      ++expected;
+  }
+  return expected < minimum;
 }
 
 double ClusterModel::BytesOn(int partition, BrokerId broker) const {

@@ -16,6 +16,7 @@
 #include "controller/balance/balance_planner.h"
 #include "controller/balance/observations.h"
 #include "controller/planner/image_layout.h"
+#include "controller/planner/replica_rules.h"
 #include "metadata/config/balance_settings.h"
 
 namespace barnabas::balance {
@@ -29,6 +30,9 @@ class ClusterModel {
     const image::BrokerState* state = nullptr;
     Observations::Broker* observed = nullptr;
     bool gone = false;
+    bool leaving = false;
+    // An operator has stopped the copies that it sends.
+    bool pauses_copies = false;
     // The figures of the disk are known only with a report.
     bool reported = false;
     bool full = false;
@@ -38,6 +42,8 @@ class ClusterModel {
     double reported_use = 0;
     double peak = 0;
     double used = 0;
+    // The part of `used` whose moves wait for another replica.
+    double retained = 0;
     // The bytes that it receives and sends per second.
     double load = 0;
   };
@@ -71,6 +77,14 @@ class ClusterModel {
   // How long the broker has been fenced, and how long it may be.
   absl::Duration DownTime(const Broker& broker) const;
   absl::Duration DownTimeMax(const Broker& broker) const;
+  int32_t MinInSync(int partition) const {
+    return topic_settings_.MinInSync(layout_.KeyOf(partition).topic,
+                                     layout_.StateOf(partition));
+  }
+  // Whether the partition has too few in-sync replicas for producers, and will
+  // have after its planned copies and the present restarts. `without` is a
+  // broker that does not count, or kNobody.
+  bool NeedsReplica(int partition, int without) const;
   // What a broker has reported for its replica; 0 if it has none.
   double BytesOn(int partition, BrokerId broker) const;
   // The load that a step takes from one broker to the other.
@@ -89,6 +103,7 @@ class ClusterModel {
                    Broker& broker);
   void FindSize(int partition);
   void AverageRates(int partition);
+  void CountRetained(int partition);
   double LeaderLoad(int partition) const;
   // Adds the planned replicas to their brokers, or removes them with -1.
   void Count(int partition, double sign);
@@ -102,6 +117,7 @@ class ClusterModel {
   std::vector<int> members_;
   planner::ImageLayout layout_;
   std::vector<Partition> partitions_;
+  mutable planner::ElectionSettings topic_settings_;
 };
 
 }  // namespace barnabas::balance

@@ -140,7 +140,7 @@ void PlanLoad(PlanDraft& draft) {
                        " has been uneven for less than ",
                        absl::FormatDuration(model.settings().LoadWindow())));
     }
-    if (excess.counts() && distance > tolerance) draft.NoteExcess(member);
+    if (excess.counts() && distance > tolerance) draft.NoteUnevenLoad(member);
     uneven |= excess.counts();
   }
   if (!uneven || draft.HasEnough()) return;

@@ -20,8 +20,26 @@ MoveSchedule::MoveSchedule(const PlanDraft& draft) : model_(draft.model()) {
     }
   }
   for (const PlanDraft::Change& change : draft.changes()) Add(change);
+  FinishCopiedMoves();
   std::sort(moves_.begin(), moves_.end(),
             [](const auto& a, const auto& b) { return a.key < b.key; });
+}
+
+// A fence or a changed setting can complete a move without a proposal.
+void MoveSchedule::FinishCopiedMoves() {
+  for (int i = 0; i < model_.layout().size(); ++i) {
+    const image::PartitionState& state = model_.layout().StateOf(i);
+    if (!state.IsMoving() || !state.HasLeader() ||
+        planner::Contains(state.removing, state.leader) ||
+        !planner::IsMoveCopied(state, model_.MinInSync(i)))
+      continue;
+    std::vector<BrokerId> kept =
+        planner::Without(state.replicas, state.removing);
+    if (kept != model_.layout().IdsOf(i)) continue;
+    moves_.push_back({model_.layout().KeyOf(i), state.partition_epoch,
+                      std::move(kept),
+                      static_cast<v1::BalanceGoal>(state.placement.move_goal)});
+  }
 }
 
 bool MoveSchedule::IsOn(v1::BalanceGoal goal) const {
@@ -40,7 +58,7 @@ void MoveSchedule::ObserveBrokers() {
   absl::Duration changed = -absl::InfiniteDuration();
   for (const ClusterModel::Broker& broker : model_.brokers()) {
     const image::BrokerState& state = *broker.state;
-    if (state.leaving ||
+    if (broker.leaving ||
         (state.fenced && model_.image().CountPartitionsOn(state.id) == 0))
       continue;
     ++counted;
@@ -82,14 +100,24 @@ std::string MoveSchedule::FindWait(const PlanDraft::Change& change,
     if (!outage_.empty()) return outage_;
   }
   const bool repairs = change.goal == v1::BALANCE_GOAL_REPLICAS;
+  const image::PartitionState& state =
+      model_.layout().StateOf(change.partition);
+  // A move for racks takes the place of one for space in a plan.
+  const bool frees_disk =
+      change.goal == v1::BALANCE_GOAL_RACKS &&
+      std::any_of(state.replicas.begin(), state.replicas.end(),
+                  [&](BrokerId id) { return model_.BrokerOf(id).full; });
   const bool urgent = (repairs && change.kind != Kind::kGrowth) ||
-                      change.goal == v1::BALANCE_GOAL_SPACE;
+                      change.goal == v1::BALANCE_GOAL_SPACE || frees_disk;
   if (!urgent && !instability_.empty()) return instability_;
   if (change.goal > v1::BALANCE_GOAL_SPACE && repairing_)
     return "the moves of an earlier goal end first";
   const bool large =
       model_.partitions()[change.partition].bytes > kLargeCopyBytes;
-  bool busy = !repairs && model_.layout().StateOf(change.partition).IsMoving();
+  // A move whose copies have ended may wait for a replica on a full disk.
+  bool busy = !repairs && state.IsMoving() &&
+              (change.goal != v1::BALANCE_GOAL_SPACE ||
+               !planner::Without(state.adding, state.isr).empty());
   for (const BrokerId id : targets)
     busy |= copies_[id].all >= kCopiesMax ||
             (large && copies_[id].large >= kLargeCopiesMax);

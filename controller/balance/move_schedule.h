@@ -39,6 +39,7 @@ class MoveSchedule {
   std::string FindWait(const PlanDraft::Change& change,
                        const std::vector<BrokerId>& targets);
   void Add(const PlanDraft::Change& change);
+  void FinishCopiedMoves();
 
   const ClusterModel& model_;
 

@@ -32,26 +32,44 @@ bool PlanDraft::MayMove(int partition, int from) {
       return false;
   }
   const image::PartitionState& state = model_.layout().StateOf(partition);
+  const std::optional<Obstacle> obstacle = CheckSource(partition, from);
+  if (from != kNobody) {
+    if (obstacle != Obstacle::kNoLeader && obstacle != Obstacle::kManualMove &&
+        planner::Contains(state.adding, layout().brokers()[from].id))
+      return false;
+    return !obstacle.has_value() || Refuse(*obstacle, partition);
+  }
+  // A new preferred leader must be able to lead, and is not worth a note.
+  return !obstacle.has_value() &&
+         (goal_ == v1::BALANCE_GOAL_REPLICAS || state.IsMoving() ||
+          state.isr.size() == state.replicas.size());
+}
+
+std::optional<Obstacle> PlanDraft::CheckSource(int partition, int from) const {
+  const image::PartitionState& state = model_.layout().StateOf(partition);
   const BrokerId source =
       from == kNobody ? kNoBroker : layout().brokers()[from].id;
-  // A new preferred leader is not worth a note.
-  const auto refuse = [&](Obstacle obstacle) {
-    return from != kNobody && Refuse(obstacle, partition);
-  };
-  if (!state.HasLeader()) return refuse(Obstacle::kNoLeader);
+  if (!state.HasLeader()) return Obstacle::kNoLeader;
   if (state.IsMoving() && state.placement.move_goal == 0)
-    return refuse(Obstacle::kManualMove);
-  if (planner::Contains(state.adding, source)) return false;
-  if (!model_.partitions()[partition].sized) return refuse(Obstacle::kNoSize);
-  if (goal_ == v1::BALANCE_GOAL_REPLICAS) return true;
-  if (state.placement.pinned) return refuse(Obstacle::kPinned);
-  if (Rests(partition)) return refuse(Obstacle::kResting);
-  // The move would not end.
-  for (const BrokerId id : state.replicas) {
-    if (id != source && !planner::Contains(state.isr, id) && !state.IsMoving())
-      return refuse(Obstacle::kOutOfSync);
-  }
-  return true;
+    return Obstacle::kManualMove;
+  if (!model_.partitions()[partition].sized) return Obstacle::kNoSize;
+  if (goal_ == v1::BALANCE_GOAL_REPLICAS) return std::nullopt;
+  if (IsPinned(partition, source)) return Obstacle::kPinned;
+  // The in-sync set confirms this report, so the move cannot be in a cycle.
+  const bool is_stuck = goal_ == v1::BALANCE_GOAL_SPACE &&
+                        model_.brokers()[from].full &&
+                        !planner::Contains(state.isr, source);
+  if (!is_stuck && Rests(partition)) return Obstacle::kResting;
+  return std::nullopt;
+}
+
+// No user has chosen the replicas that a repair has added.
+bool PlanDraft::IsPinned(int partition, BrokerId source) const {
+  const image::Placement& placement =
+      model_.layout().StateOf(partition).placement;
+  return placement.pinned &&
+         (goal_ > v1::BALANCE_GOAL_SPACE || placement.named_replicas.empty() ||
+          planner::Contains(placement.named_replicas, source));
 }
 
 // Only moves for space and load can form cycles. Each of these goals waits for
@@ -82,18 +100,40 @@ std::optional<Obstacle> PlanDraft::CheckTarget(const Step& step) const {
   if (to.observed->stalled == model_.now() ||
       to.observed->failed.Lasts(model_.now(), model_.settings().Stall()))
     return Obstacle::kFailedMove;
-  double limit = TargetShare();
-  if (goal_ == v1::BALANCE_GOAL_REPLICAS) {
-    limit = kRepairShare;
-  } else if (const auto& from = model_.brokers()[step.from];
-             from.reported && goal_ != v1::BALANCE_GOAL_SPACE) {
-    // Later goals do not fill a disk again that was relieved for space.
-    if (goal_ > v1::BALANCE_GOAL_SPACE) limit = RelievedShare();
-    // Replicas may move between equally full disks, and within a shared one.
-    limit = std::clamp(from.used / from.capacity + 0.01, limit, kRepairShare);
-  }
-  if (ShareAfter(step) > limit) return Obstacle::kNoSpace;
+  if (ShareAfter(step) > ShareMax(step)) return Obstacle::kNoSpace;
   return std::nullopt;
+}
+
+double PlanDraft::ShareMax(const Step& step) const {
+  const double disk_limit = model_.settings().disk_share;
+  if (goal_ == v1::BALANCE_GOAL_SPACE) return TargetShare();
+  if (goal_ != v1::BALANCE_GOAL_REPLICAS) {
+    const ClusterModel::Broker& from = model_.brokers()[step.from];
+    if (!from.reported) return TargetShare();
+    // Later goals do not fill a disk again that was relieved for space.
+    // Replicas may move between equally full disks, and within a shared one.
+    return std::clamp(
+        from.used / from.capacity + 0.01,
+        goal_ > v1::BALANCE_GOAL_SPACE ? RelievedShare() : TargetShare(),
+        disk_limit);
+  }
+  if (step.from == kNobody) return disk_limit;
+  const image::PartitionState& state = model_.layout().StateOf(step.partition);
+  const ClusterModel::Broker& from = model_.brokers()[step.from];
+  bool requested = from.leaving;
+  // The step may give the move of a decommission another target.
+  if (planner::Contains(state.adding, from.state->id)) {
+    requested =
+        std::any_of(state.removing.begin(), state.removing.end(),
+                    [&](BrokerId id) { return model_.BrokerOf(id).leaving; });
+  }
+  // A tiered replica evicts its records before it fills a disk, and such disks
+  // stay near the limit.
+  const bool evicts =
+      model_.image().RemoteOf(model_.layout().KeyOf(step.partition)).end() > 0;
+  return requested || evicts || model_.NeedsReplica(step.partition, step.from)
+             ? std::max(kRepairShare, disk_limit)
+             : disk_limit;
 }
 
 bool PlanDraft::KeepsLoadEven(const Step& step) const {

@@ -11,7 +11,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "controller/balance/cluster_model.h"
@@ -27,7 +26,7 @@ enum class Obstacle {
   kNoSize,
   kNoBroker,
   kStalled,
-  kOutOfSync,
+  kPaused,
   kPinned,
   kResting,
 
@@ -40,7 +39,8 @@ class PlanDraft : public placement::StepRules {
  public:
   // This bounds the time of one plan. The next ones continue.
   static constexpr int kChangesMax = 5000;
-  // The share of a disk up to which a repair may fill it.
+  // The share of a disk up to which a decommission may fill it, or a repair
+  // without which producers are refused. Other moves keep the disk limit.
   static constexpr double kRepairShare = 0.95;
 
   enum class Kind {
@@ -69,6 +69,16 @@ class PlanDraft : public placement::StepRules {
     int partition = 0;
     Kind kind = Kind::kOrdinary;
   };
+  // Why a disk stays above the limit. If neither of the first two fields is
+  // set, no other broker has room.
+  struct FullDisk {
+    bool has_other_files = false;
+    std::optional<Obstacle> obstacle = std::nullopt;
+    // A partition with that obstacle.
+    int partition = 0;
+    // The smallest replica that could move.
+    double smallest_bytes = 0;
+  };
 
   explicit PlanDraft(ClusterModel* model);
 
@@ -91,7 +101,9 @@ class PlanDraft : public placement::StepRules {
   double RelievedShare() const { return model_.settings().disk_share - 0.1; }
   // The share of its disk that `to` uses at most after the step.
   double ShareAfter(const Step& step) const;
-  // The conditions of Allows for the broker, without a note.
+  // The conditions of MayMove, and those of Allows for the broker, without a
+  // note.
+  std::optional<Obstacle> CheckSource(int partition, int from) const;
   std::optional<Obstacle> CheckTarget(const Step& step) const;
   // Less load than this is no reason for a step.
   double load_min() const { return load_min_; }
@@ -101,20 +113,26 @@ class PlanDraft : public placement::StepRules {
   bool Refuse(Obstacle obstacle, int partition, int broker = kNobody);
   // Notes a condition that will count if it lasts. The first one is shown.
   void Await(const std::string& what) { awaited_.emplace(goal_, what); }
-  // Notes that the goal is not met on a broker, with or without steps.
-  void NoteExcess(int broker) { excesses_.emplace(goal_, broker); }
+  // Notes that the load of a broker is uneven, with or without steps.
+  void NoteUnevenLoad(int broker) { uneven_loads_.insert(broker); }
+  void NoteFullDisk(int broker, FullDisk why) { full_disks_[broker] = why; }
+  // Notes a replica of a leaving broker for which no disk has room.
+  void NoteUnplaced(int partition) { unplaced_.push_back(partition); }
 
   const std::vector<Change>& changes() const { return changes_; }
   const std::map<Refusal, Example>& refusals() const { return refusals_; }
   const std::map<v1::BalanceGoal, std::string>& awaited() const {
     return awaited_;
   }
-  const std::set<std::pair<v1::BalanceGoal, int>>& excesses() const {
-    return excesses_;
-  }
+  const std::set<int>& uneven_loads() const { return uneven_loads_; }
+  const std::map<int, FullDisk>& full_disks() const { return full_disks_; }
+  const std::vector<int>& unplaced() const { return unplaced_; }
 
  private:
+  bool IsPinned(int partition, BrokerId source) const;
   bool Rests(int partition) const;
+  // The share of its disk up to which the step may fill its target.
+  double ShareMax(const Step& step) const;
   bool KeepsLoadEven(const Step& step) const;
 
   ClusterModel& model_;
@@ -129,7 +147,9 @@ class PlanDraft : public placement::StepRules {
   std::vector<int> change_of_;
   std::map<Refusal, Example> refusals_;
   std::map<v1::BalanceGoal, std::string> awaited_;
-  std::set<std::pair<v1::BalanceGoal, int>> excesses_;
+  std::set<int> uneven_loads_;
+  std::map<int, FullDisk> full_disks_;
+  std::vector<int> unplaced_;
 };
 
 // The distance from the mean load at which a broker's load counts as uneven.

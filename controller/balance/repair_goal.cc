@@ -19,7 +19,7 @@ using Kind = PlanDraft::Kind;
 constexpr absl::Duration kFullDiskMemory = absl::Hours(7 * 24);
 
 bool Departs(const ClusterModel::Broker& broker) {
-  return broker.gone || broker.state->leaving;
+  return broker.gone || broker.leaving;
 }
 
 // Notes the progress of a new replica. Returns whether it has stalled.
@@ -30,8 +30,11 @@ bool ObserveCopy(const ClusterModel& model, int partition, BrokerId target) {
   const auto found = model.earlier().copies.find(key);
   const bool advanced =
       found == model.earlier().copies.end() || bytes > found->second.bytes;
-  const Observations::Copy copy =
+  Observations::Copy copy =
       advanced ? Observations::Copy{bytes, model.now()} : found->second;
+  // A pause is no fault of the target.
+  if (model.BrokerOf(model.layout().StateOf(partition).leader).pauses_copies)
+    copy.since = model.now();
   model.observations()->copies.emplace(key, copy);
   // A leader sends only a few replicas at once, so this one may wait for
   // others.
@@ -120,7 +123,7 @@ int64_t CountStaying(const ClusterModel& model) {
   const auto& brokers = model.brokers();
   const int64_t staying =
       std::count_if(brokers.begin(), brokers.end(),
-                    [](const auto& each) { return !each.state->leaving; });
+                    [](const auto& each) { return !each.leaving; });
   for (int i = 0; i < model.layout().size(); ++i) {
     if (std::ssize(model.layout().ReplicasOf(i)) > staying &&
         !model.layout().TopicOf(i).IsInternal())
@@ -133,8 +136,8 @@ void Replace(PlanDraft& draft, int partition, int from, int64_t staying) {
   if (!draft.MayMove(partition, from)) return;
   planner::ImageLayout& layout = draft.model().layout();
   const int to = ChooseForRepair(draft, partition, from);
-  const bool shrinks = layout.TopicOf(partition).IsInternal() &&
-                       draft.model().brokers()[from].state->leaving &&
+  const bool leaves = draft.model().brokers()[from].leaving;
+  const bool shrinks = layout.TopicOf(partition).IsInternal() && leaves &&
                        staying > 0 &&
                        std::ssize(layout.ReplicasOf(partition)) > staying;
   if (to != kNobody || shrinks) return draft.Take({partition, from, to});
@@ -145,6 +148,7 @@ void Replace(PlanDraft& draft, int partition, int from, int64_t staying) {
                       : draft.CheckTarget({partition, from, best});
   CHECK(obstacle.has_value()) << "a repair uses any broker that fits";
   draft.Refuse(*obstacle, partition, best);
+  if (leaves && obstacle == Obstacle::kNoSpace) draft.NoteUnplaced(partition);
 }
 
 void Grow(PlanDraft& draft, int partition) {
@@ -153,8 +157,17 @@ void Grow(PlanDraft& draft, int partition) {
              layout.StateOf(partition).placement.wanted_replicas &&
          draft.MayMove(partition, kNobody)) {
     const int to = ChooseForRepair(draft, partition, kNobody);
-    if (to == kNobody) return;
-    draft.Take({partition, kNobody, to});
+    if (to != kNobody) {
+      draft.Take({partition, kNobody, to});
+      continue;
+    }
+    // A small cluster is no fault, but a full one is.
+    const int best = draft.layout().Choose(
+        partition, kNobody, placement::kAnyRank, [](int) { return true; });
+    if (best != kNobody &&
+        draft.CheckTarget({partition, kNobody, best}) == Obstacle::kNoSpace)
+      draft.Refuse(Obstacle::kNoSpace, partition, best);
+    return;
   }
 }
 
@@ -205,12 +218,12 @@ void PlanRepairs(PlanDraft& draft) {
     for (const int each : layout.ReplicasOf(partition))
       departs |= Departs(brokers[each]);
     if (!departs) continue;
-    // The move off a leaving broker ends only if the gone ones are replaced
-    // too.
+    // The gone replicas of a partition are replaced together with a leaving
+    // one.
     const image::PartitionState& state = layout.StateOf(partition);
     bool leaves = false;
     for (const BrokerId id : state.replicas)
-      leaves |= draft.model().BrokerOf(id).state->leaving;
+      leaves |= draft.model().BrokerOf(id).leaving;
     damaged.emplace_back(!leaves, state.isr.size(), partition);
   }
   std::sort(damaged.begin(), damaged.end());

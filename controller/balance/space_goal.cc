@@ -31,11 +31,15 @@ void Relieve(PlanDraft& draft, int from,
     if (draft.HasEnough() || draft.CostOf(partition) > room ||
         !layout.Has(partition, from) || !draft.MayMove(partition, from))
       return;
-    const int to = layout.Choose(
-        partition, from, layout.RackLimit(partition, from), [&](int each) {
-          return SurplusOf(draft, each) < 0 &&
-                 draft.Allows({partition, from, each});
-        });
+    // Refused producers are worse than two replicas in one rack.
+    const placement::Rank limit =
+        model.brokers()[from].full && model.NeedsReplica(partition, from)
+            ? placement::kAnyRank
+            : layout.RackLimit(partition, from);
+    const int to = layout.Choose(partition, from, limit, [&](int each) {
+      return SurplusOf(draft, each) < 0 &&
+             draft.Allows({partition, from, each});
+    });
     if (to != kNobody) draft.Take({partition, from, to});
   };
   // The largest that are needed in whole, and then the smallest that suffices.
@@ -45,6 +49,33 @@ void Relieve(PlanDraft& draft, int from,
   for (const auto& [bytes, partition] : offered) {
     if (SurplusOf(draft, from) > 0) move(partition);
   }
+}
+
+// Finds what an operator must change first, if the disk stays above its limit.
+void ExplainExcess(PlanDraft& draft, int broker,
+                   const std::vector<std::pair<double, int>>& offered) {
+  const ClusterModel::Broker& facts = draft.model().brokers()[broker];
+  double excess = facts.used - facts.retained -
+                  draft.model().settings().disk_share * facts.capacity;
+  if (excess + facts.retained <= 0) return;
+  PlanDraft::FullDisk why;
+  double held = 0;
+  for (const auto& [cost, partition] : offered) {
+    if (!draft.layout().Has(partition, broker)) continue;
+    const double bytes =
+        std::max(cost, draft.model().BytesOn(partition, facts.state->id));
+    if (const auto obstacle = draft.CheckSource(partition, broker)) {
+      held += bytes;
+      why.obstacle = obstacle;
+      why.partition = partition;
+    } else {
+      excess -= bytes;
+      if (why.smallest_bytes == 0) why.smallest_bytes = cost;
+    }
+  }
+  if (excess <= 0) why.obstacle.reset();
+  if (excess > held) why = {.has_other_files = true};
+  draft.NoteFullDisk(broker, why);
 }
 
 }  // namespace
@@ -65,14 +96,15 @@ void PlanSpace(PlanDraft& draft) {
       draft.Await(absl::StrCat("the disk of broker ", broker.state->id.value(),
                                " has only just passed the limit"));
     if (!excess.counts()) continue;
-    if (above) draft.NoteExcess(member);
     offers.try_emplace(member);
     fullest.emplace_back(-share, member);
   }
   for (int i = 0; !offers.empty() && i < model.layout().size(); ++i) {
     for (const int each : model.layout().ReplicasOf(i)) {
       const auto found = offers.find(each);
-      if (found != offers.end() && draft.CostOf(i) > 0)
+      if (found == offers.end()) continue;
+      const BrokerId id = model.brokers()[each].state->id;
+      if (draft.CostOf(i) > 0 || model.BytesOn(i, id) > 0)
         found->second.emplace_back(draft.CostOf(i), i);
     }
   }
@@ -80,6 +112,7 @@ void PlanSpace(PlanDraft& draft) {
   for (const auto& [share, broker] : fullest) {
     std::sort(offers[broker].begin(), offers[broker].end());
     Relieve(draft, broker, offers[broker]);
+    if (!draft.HasEnough()) ExplainExcess(draft, broker, offers[broker]);
   }
 }
 

@@ -193,7 +193,7 @@ class Election {
       }
       ElectUnclean(context_.image, may_lead, after);
       after.adding = before.adding;
-      TryFinishMove(after);
+      TryFinishMove(settings_.MinInSync(key.topic, before), after);
     }
     result.set_leader(after.leader.value());
     AddDifference(key, before, after, records_);

@@ -94,7 +94,9 @@ class Proposals {
     } else {
       RETURN_IF_ERROR(ChangeInSync(key, proposal, after));
     }
-    TryFinishMove(after);
+    // The last member stays in the ISR, although it has lost its log.
+    if (!proposal.log_lost() || !IsMember(after))
+      TryFinishMove(settings_.MinInSync(key.topic, after), after);
     // The last replica keeps its roles until its log is restored.
     if (proposal.log_lost() && after == *present && IsMember(after)) {
       return absl::OkStatus();

@@ -522,7 +522,7 @@ class Comparison {
     if (loss.has_value()) {
       after.loss = NewLoss(image_, after.leader_epoch, *loss, election_.now_ms);
     }
-    TryFinishMove(after);
+    TryFinishMove(settings_.MinInSync(key_.topic, state_), after);
   }
 
   const image::ClusterImage& image_;

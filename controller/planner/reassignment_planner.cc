@@ -93,8 +93,11 @@ class Moves {
     PartitionState after = before;
     if (status.ok()) {
       if (named || wanted != TargetOf(before)) after.placement.move_goal = 0;
-      if (pins && image::Balances(context_.image))
+      if (pins && image::Balances(context_.image)) {
         after.placement = {.pinned = true};
+      } else if (!named && wanted != TargetOf(before)) {
+        RememberNamedReplicas(after);
+      }
       BeginMove(wanted, settings_.MinInSync(key.topic, before), after);
     }
     if (status.ok() && after == before && !named) return;
@@ -112,6 +115,7 @@ class Moves {
     const PartitionState& before = topic.partitions[index];
     PartitionState after = before;
     after.placement.pinned = false;
+    after.placement.named_replicas.clear();
     AddResult(topic.name, index).set_changed(after != before);
     AddDifference({topic.id, PartitionIndex(index)}, before, after, records_);
   }

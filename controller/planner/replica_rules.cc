@@ -191,16 +191,34 @@ void BeginMove(const Brokers& wanted, int32_t min_in_sync,
     SetInSync(Without(before.isr, dropped), min_in_sync, partition);
   }
   if (!partition.IsMoving()) partition.placement.move_goal = 0;
-  TryFinishMove(partition);
+  TryFinishMove(min_in_sync, partition);
 }
 
-void TryFinishMove(image::PartitionState& partition) {
+void RememberNamedReplicas(image::PartitionState& partition) {
+  image::Placement& placement = partition.placement;
+  if (placement.pinned && placement.named_replicas.empty())
+    placement.named_replicas = Without(partition.replicas, partition.removing);
+}
+
+bool IsMoveCopied(const image::PartitionState& partition, int32_t min_in_sync) {
+  const Brokers kept = Without(partition.replicas, partition.removing);
+  if (Without(kept, partition.isr).empty()) return true;
+  // A kept replica on a full disk may need the space that this move frees. An
+  // old replica that is eligible stays, because it may be the last complete
+  // one.
+  return partition.adding.size() == partition.removing.size() &&
+         Without(partition.adding, partition.isr).empty() &&
+         std::ssize(Without(partition.isr, partition.removing)) >=
+             min_in_sync &&
+         Without(partition.removing, partition.elr) == partition.removing;
+}
+
+void TryFinishMove(int32_t min_in_sync, image::PartitionState& partition) {
   if (partition.adding.empty() && partition.removing.empty()) return;
   const Brokers kept = Without(partition.replicas, partition.removing);
-  if (!Without(kept, partition.isr).empty() ||
-      !Contains(kept, partition.leader)) {
+  if (!IsMoveCopied(partition, min_in_sync) ||
+      !Contains(kept, partition.leader))
     return;
-  }
   partition.isr = Without(partition.isr, partition.removing);
   partition.elr = Without(partition.elr, partition.removing);
   partition.replicas = kept;

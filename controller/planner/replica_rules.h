@@ -113,9 +113,16 @@ void ElectUnclean(const image::ClusterImage& image, MayLead may_lead,
 void BeginMove(const std::vector<BrokerId>& wanted, int32_t min_in_sync,
                image::PartitionState& partition);
 
-// Ends the move of a partition if all replicas that it keeps are in sync and
-// one of them leads.
-void TryFinishMove(image::PartitionState& partition);
+// Call it before a pinned partition gets a replica that no user has named.
+void RememberNamedReplicas(image::PartitionState& partition);
+
+// Whether the old replicas of a move are no longer needed. Either all replicas
+// that the partition keeps are in sync, or an in-sync replica replaces each old
+// one, and neither producers nor an election depend on the old ones.
+bool IsMoveCopied(const image::PartitionState& partition, int32_t min_in_sync);
+
+// Ends the move of a partition if it is copied, and a kept replica leads.
+void TryFinishMove(int32_t min_in_sync, image::PartitionState& partition);
 
 // Adds a change of the partition `key` for the caller to fill in.
 internal::v1::PartitionChangeRecord* AddPartitionChange(

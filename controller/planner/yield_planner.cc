@@ -89,16 +89,14 @@ Yields PlanDrainingYields(const image::ClusterImage& image, BrokerId broker) {
 
 void PlanMoveYield(const image::ClusterImage& image, const TopicPartition& key,
                    const image::PartitionState& partition, Yields& yields) {
-  if (!Contains(partition.removing, partition.leader)) return;
-  const auto is_kept = [&](BrokerId id) {
-    return !Contains(partition.removing, id);
-  };
-  for (BrokerId id : partition.replicas) {
-    if (is_kept(id) && !Contains(partition.isr, id)) return;
-  }
-  const BrokerId successor = ChooseNextLeader(
-      image, partition,
-      [&](BrokerId id) { return is_kept(id) && IsLive(image, id); });
+  if (!Contains(partition.removing, partition.leader) ||
+      !IsMoveCopied(partition,
+                    ElectionSettings(image).MinInSync(key.topic, partition)))
+    return;
+  const BrokerId successor =
+      ChooseNextLeader(image, partition, [&](BrokerId id) {
+        return !Contains(partition.removing, id) && IsLive(image, id);
+      });
   if (successor != kNoBroker) AddYield(key, partition, successor, yields);
 }
 

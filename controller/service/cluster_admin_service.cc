@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "client/rpc/status_bridge.h"
 #include "client/serving/access/security_calls.h"
@@ -136,38 +137,56 @@ ClusterAdminService::Reactor* ClusterAdminService::ListReassignments(
 }
 
 ClusterAdminService::Reactor* ClusterAdminService::DescribeBalance(
-    Context* context, const v1::DescribeBalanceRequest*,
+    Context* context, const v1::DescribeBalanceRequest* request,
     v1::DescribeBalanceResponse* response) {
-  return WhereLeading(context, [this, response](Reactor* reactor) {
+  return WhereLeading(context, [this, request, response](Reactor* reactor) {
     absl::Status why = deps_.driver->suspension();
     why.Update(image::RequireLevel(deps_.driver->image(), image::kBalanceLevel,
                                    "balancing"));
     if (balance_calls_.size() == kBalanceCallsMax) why.Update(Overloaded());
+    BalanceCall call{reactor, response};
+    for (const int32_t id : request->leaving_broker_ids()) {
+      if (!why.ok()) break;
+      call.leaving.emplace(id);
+      if (deps_.driver->image().FindBroker(BrokerId(id)) != nullptr) continue;
+      why = MakeError(ErrorCode::kBrokerNotRegistered,
+                      absl::StrCat("no broker has the id ", id),
+                      "barnabas broker list");
+    }
     if (!why.ok()) return reactor->Finish(rpc::ToGrpc(why));
-    balance_calls_.emplace_back(reactor, response);
+    balance_calls_.push_back(std::move(call));
     if (!planning_) PlanForCalls();
   });
 }
 
 void ClusterAdminService::PlanForCalls() {
-  const auto calls = std::exchange(balance_calls_, {});
+  planning_ = false;
   const active::ActiveController& core = deps_.driver->core();
-  absl::Status why = core.CheckReady();
-  planning_ = !calls.empty() && why.ok() &&
-              deps_.workers->Run(
-                  [this, calls,
-                   input = core.auto_moves().InputFor(
-                       core.committed(), deps_.loop->clock().Monotonic())] {
-                    const balance::BalancePlan plan = balance::PlanMoves(input);
-                    deps_.loop->PostAlways([this] { PlanForCalls(); });
-                    for (const auto& [reactor, response] : calls) {
-                      *response = plan.status;
-                      reactor->Finish(grpc::Status::OK);
-                    }
-                  });
-  if (planning_) return;
-  why.Update(Overloaded());
-  for (const auto& call : calls) call.first->Finish(rpc::ToGrpc(why));
+  while (!balance_calls_.empty()) {
+    std::vector<BalanceCall> calls;
+    for (BalanceCall& call : std::exchange(balance_calls_, {})) {
+      const bool shares = calls.empty() || calls[0].leaving == call.leaving;
+      (shares ? calls : balance_calls_).push_back(std::move(call));
+    }
+    absl::Status why = core.CheckReady();
+    if (why.ok()) {
+      balance::BalanceInput input = core.auto_moves().InputFor(
+          core.committed(), deps_.loop->clock().Monotonic());
+      input.leaving = calls[0].leaving;
+      planning_ = deps_.workers->Run([this, calls, input = std::move(input)] {
+        const balance::BalancePlan plan = balance::PlanMoves(input);
+        deps_.loop->PostAlways([this] { PlanForCalls(); });
+        for (const BalanceCall& call : calls) {
+          *call.response = plan.status;
+          call.reactor->Finish(grpc::Status::OK);
+        }
+      });
+    }
+    if (planning_) return;
+    why.Update(Overloaded());
+    for (const BalanceCall& call : calls)
+      call.reactor->Finish(rpc::ToGrpc(why));
+  }
 }
 
 ClusterAdminService::Reactor* ClusterAdminService::CheckRestart(

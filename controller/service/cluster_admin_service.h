@@ -10,7 +10,7 @@
 #define BARNABAS_CONTROLLER_SERVICE_CLUSTER_ADMIN_SERVICE_H_
 
 #include <functional>
-#include <utility>
+#include <set>
 #include <vector>
 
 #include "barnabas/v1/cluster_admin.grpc.pb.h"
@@ -95,6 +95,12 @@ class ClusterAdminService final : public v1::ClusterAdmin::CallbackService {
   absl::Status FindProblems(std::function<void(v1::CheckHealthResponse)> done);
 
  private:
+  struct BalanceCall {
+    Reactor* reactor = nullptr;
+    v1::DescribeBalanceResponse* response = nullptr;
+    std::set<BrokerId> leaving = {};
+  };
+
   // Runs `work` on the loop if this controller leads, otherwise returns an
   // error.
   template <typename Work>
@@ -104,14 +110,14 @@ class ClusterAdminService final : public v1::ClusterAdmin::CallbackService {
   template <typename Response, typename Read>
   Reactor* ReadWhereLeading(Context* context, Response* response, Read read);
   std::vector<view::VoterFeatures> VotersFeatures() const;
-  // Answers all of `balance_calls_` with one new plan.
+  // Answers the first of `balance_calls_` and all equal ones with a new plan.
   void PlanForCalls();
 
   const Deps deps_;
 
   // Calls share plans, so that they leave workers for the metadata log.
   // Accessed on the loop only.
-  std::vector<std::pair<Reactor*, v1::DescribeBalanceResponse*>> balance_calls_;
+  std::vector<BalanceCall> balance_calls_;
   bool planning_ = false;
 };
 

@@ -35,6 +35,8 @@
 //             18: safeguards for the last copy of a record. A copied topic
 //                 stores the epoch of its source, and the missed offsets.
 //                 Elections keep complete replicas eligible
+//             19: paused queues. Queues remember their requeued records, and
+//                 the topics that only Kafka's members read
 //
 // A feature has level 1 until it is raised, and a node that lists no features
 // supports level 1.
@@ -87,8 +89,10 @@ inline constexpr int32_t kBalanceLevel = 16;
 inline constexpr int32_t kRemoteLevel = 17;
 // The level that the safeguards for the last copy of a record require.
 inline constexpr int32_t kLastCopyLevel = 18;
+// The level that pauses of queues, and their further stored fields, require.
+inline constexpr int32_t kQueuePauseLevel = 19;
 // The level of new clusters, and the highest one.
-inline constexpr int32_t kReleasedLevel = 18;
+inline constexpr int32_t kReleasedLevel = 19;
 
 using FeatureRanges = std::vector<FeatureRange>;
 using FeatureRangeList =

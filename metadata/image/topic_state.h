@@ -49,16 +49,23 @@ struct Placement {
   int32_t move_goal = 0;
   bool pinned = false;
   int32_t wanted_replicas = 0;
+  std::vector<BrokerId> named_replicas = {};
 
   bool operator==(const Placement&) const = default;
 
   static Placement From(const internal::v1::Placement& record) {
-    return {record.move_goal(), record.pinned(), record.wanted_replicas()};
+    Placement placement{record.move_goal(), record.pinned(),
+                        record.wanted_replicas()};
+    for (const int32_t id : record.named_replicas())
+      placement.named_replicas.emplace_back(id);
+    return placement;
   }
   void WriteTo(internal::v1::Placement* record) const {
     record->set_move_goal(move_goal);
     record->set_pinned(pinned);
     record->set_wanted_replicas(wanted_replicas);
+    for (const BrokerId id : named_replicas)
+      record->add_named_replicas(id.value());
   }
 };
 

@@ -264,6 +264,28 @@ void AddReplicaNotes(const image::ClusterImage& image,
   });
 }
 
+void AddPauseNotes(const image::ClusterImage& image,
+                   v1::CheckHealthResponse& response) {
+  const auto add = [&](image::ConfigScope scope, const std::string& name,
+                       const std::string& subject, const std::string& hint) {
+    const image::SettingMap& settings = image.Settings(scope, name);
+    const auto found = settings.find("queue.paused");
+    if (found == settings.end() || found->second != "true" ||
+        response.notes_size() == kItemsPerCallMax)
+      return;
+    v1::HealthFinding& note = *response.add_notes();
+    note.set_subject(subject);
+    note.set_message("it is paused, but retention still removes its records");
+    note.set_hint(hint);
+  };
+  add(image::ConfigScope::kCluster, "", "each queue",
+      "barnabas config unset cluster queue.paused");
+  image.ForEachConfiguredGroup([&](const std::string& name) {
+    add(image::ConfigScope::kGroup, name, "queue " + name,
+        "barnabas queue resume " + name);
+  });
+}
+
 void AddLevels(const image::ClusterImage& image,
                const std::vector<VoterFeatures>& voters, Findings& findings) {
   if (voters.empty()) return;
@@ -595,6 +617,10 @@ v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,
                    });
   v1::CheckHealthResponse response;
   response.set_healthy(findings.empty());
+  for (const v1::HealthFinding& note : inputs.notes) {
+    if (response.notes_size() < kItemsPerCallMax) *response.add_notes() = note;
+  }
+  AddPauseNotes(image, response);
   AddReplicaNotes(image, response);
   for (v1::HealthFinding& finding : findings) {
     if (response.findings_size() == kItemsPerCallMax) {

@@ -75,6 +75,7 @@ struct HealthInputs {
   int64_t now_ms = 0;
   // What the active controller has found about itself.
   std::vector<v1::HealthFinding> findings = {};
+  std::vector<v1::HealthFinding> notes = {};
 };
 
 v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,

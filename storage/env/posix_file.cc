@@ -650,8 +650,10 @@ absl::StatusOr<FileSystem::Space> PosixFileSystem::SpaceOf(
     return PosixError(errno, "ask for the space of", path);
   }
   const int64_t block = static_cast<int64_t>(status.f_frsize);
-  return Space{static_cast<int64_t>(status.f_blocks) * block,
-               static_cast<int64_t>(status.f_bavail) * block};
+  // As in df, the free blocks that only root may use do not count as used.
+  const auto used = static_cast<int64_t>(status.f_blocks - status.f_bfree);
+  const auto free = static_cast<int64_t>(status.f_bavail);
+  return Space{(used + free) * block, free * block};
 }
 
 }  // namespace barnabas::env

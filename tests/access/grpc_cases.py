@@ -388,6 +388,8 @@ _QUEUES = [
          Scene.rewind_queue),
     Case('Requeue', 'read queue, read topic',
          lambda s: {'queue': s.queue, 'topic': s.ref, 'offsets': [0]}),
+    Case('RemoveQueueTopics', 'delete queue, read topic', lambda s: {
+        'queue': s.queue, 'topics': [s.topic], 'dry_run': True}),
     Case('DeleteQueue', 'delete queue', lambda s: {'queue': s.queue},
          again='UNKNOWN_QUEUE'),
 ]

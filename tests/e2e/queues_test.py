@@ -306,6 +306,9 @@ class QueuesTest(unittest.TestCase):
                                     topic={'name': self.name})
         self.assertEqual({'OFFSET_OUT_OF_RANGE'}, reply.errors)
         self.assertTrue(reply.message.results[0].already_unfinished)
+        wait_for('the finding', lambda: 'RECORDS_LOST' in run(
+            'barnabas cluster health -o json', check=False).stdout)
+        run(f'barnabas cluster confirm-loss "queue {self.name}" --yes')
 
     def test_compacted_records_are_finished(self):
         self.change(f'config set topic/{self.name} cleanup.policy=compact '

@@ -9,11 +9,14 @@
 #include "controller/balance/observations.h"
 #include "metadata/config/effective.h"
 #include "proto/types/split_mix.h"
+#include "tests/sim/balance_operator.h"
 
 namespace barnabas::sim {
 namespace {
 
 constexpr int64_t kModelDiskBytes = int64_t{200} << 30;
+// The default of balance.disk.percent.
+constexpr int64_t kDiskPercentMax = 80;
 
 std::string Listed(const std::vector<BrokerId>& ids) {
   return absl::StrJoin(ids, ",", absl::StreamFormatter());
@@ -24,6 +27,7 @@ std::string Listed(const std::vector<BrokerId>& ids) {
 void BalanceOutcome::Add(const BalanceOutcome& other) {
   for (const auto& [goal, count] : other.copies) copies[goal] += count;
   cancelled += other.cancelled;
+  hints += other.hints;
 }
 
 std::string BalanceOutcome::Text() const {
@@ -31,7 +35,8 @@ std::string BalanceOutcome::Text() const {
   for (const auto& [goal, count] : copies)
     absl::StrAppend(&text, count, " copies for ", v1::BalanceGoal_Name(goal),
                     ", ");
-  return absl::StrCat(text, cancelled, " cancelled");
+  return absl::StrCat(text, cancelled, " cancelled, ", hints,
+                      " hints followed");
 }
 
 BalanceOutcome BalanceCluster::Run(int64_t events) {
@@ -56,9 +61,16 @@ BalanceOutcome BalanceCluster::Run(int64_t events) {
   if (const std::string name = FindUnrepaired(); !name.empty())
     Fail("B5: " + name + " does not regain its replicas");
   if (outcome_.broken.empty()) ComeToRest();
-  // A repair that lacks brokers may get another target during a restart.
-  if (outcome_.broken.empty() && world_.plan().status.moves().empty())
+  if (outcome_.broken.empty()) CheckPinnedRacks();
+  // A repair that lacks brokers may get another target during a restart. A
+  // blocked repair or a full disk may then stop producers.
+  if (outcome_.broken.empty() && world_.plan().status.moves().empty() &&
+      world_.plan().findings.empty() &&
+      std::all_of(world_.brokers().begin(), world_.brokers().end(),
+                  [](const auto& each) { return each.second.FreeBytes() > 0; }))
     RestartAll();
+  if (outcome_.broken.empty()) FollowAdvice();
+  if (outcome_.broken.empty()) PauseCopies();
   outcome_.events = world_.totals().events;
   outcome_.terms = world_.totals().terms;
   outcome_.commits = world_.image().version().value();
@@ -75,14 +87,18 @@ void BalanceCluster::AddTopic() {
   const int partitions = Draw(1, 17);
   const int factor = Draw(0, 4);
   const int busiest = Draw(16, 26);
-  world_.CreateTopic(absl::StrCat("t", world_.image().totals().topics),
-                     partitions, factor, [&] {
-                       const int64_t produced =
-                           decisions_.Draw(0, int64_t{1} << busiest);
-                       return BalanceWorld::Content{
-                           decisions_.Draw(0, int64_t{1} << Draw(24, 34)),
-                           produced, produced * Draw(0, 4)};
-                     });
+  // Some topics grow for 100 minutes.
+  const int64_t growth_max = Draw(0, 2) == 0 ? 1 : int64_t{1} << Draw(22, 26);
+  world_.CreateTopic(
+      absl::StrCat("t", world_.image().totals().topics), partitions, factor,
+      [&] {
+        const int64_t produced = decisions_.Draw(0, int64_t{1} << busiest);
+        BalanceWorld::Content content{
+            decisions_.Draw(0, int64_t{1} << Draw(24, 34)), produced,
+            produced * Draw(0, 4), decisions_.Draw(0, growth_max)};
+        content.bytes_max = content.bytes + 600 * content.growth;
+        return content;
+      });
   space_taken_ = world_.now();
 }
 
@@ -135,19 +151,34 @@ void BalanceCluster::Command(int id) {
   } else if (choice == 4) {
     if (decisions_.Take("decommission", id)) world_.Decommission(id);
   } else if (choice < 8) {
-    if (decisions_.Take(choice == 5 ? "drain" : "undrain", id))
-      world_.Drain(id, choice == 5);
+    if (!decisions_.Take(choice == 5 ? "drain" : "undrain", id)) return;
+    world_.Drain(id, choice == 5);
+    space_taken_ = world_.now();
   } else if (choice == 8) {
     const int index = Draw(0, static_cast<int>(world_.contents().size()));
     if (!decisions_.Take("move by hand", index, id)) return;
-    world_.Move(std::next(world_.contents().begin(), index)->first,
-                {id, id == 100 ? 101 : 100});
+    const TopicPartition key =
+        std::next(world_.contents().begin(), index)->first;
+    Move(key, {id, id == 100 ? 101 : 100});
     space_taken_ = world_.now();
   } else if (const int mode = Draw(0, 4);
              decisions_.Take("set the mode", mode)) {
     world_.Set("balance.mode", mode == 0   ? "off"
                                : mode == 1 ? "repair"
                                            : "full");
+  }
+}
+
+void BalanceCluster::Move(const TopicPartition& key,
+                          const std::vector<int>& replicas) {
+  const LogIndex version = world_.image().version();
+  world_.Move(key, replicas);
+  const image::PartitionState& state = *world_.image().FindPartition(key);
+  // After a cancellation, it is not known which replicas the user wants.
+  if (replicas.empty()) {
+    named_.erase(key);
+  } else if (world_.image().version() != version) {
+    named_[key] = planner::Without(state.replicas, state.removing);
   }
 }
 
@@ -198,20 +229,30 @@ void BalanceCluster::EndFaults() {
   world_.Run(absl::Minutes(2));
   for (const auto& [key, content] : world_.contents()) {
     const image::PartitionState& state = *world_.image().FindPartition(key);
-    if (state.IsMoving() && state.placement.move_goal == 0)
-      world_.Move(key, {});
+    if (state.IsMoving() && state.placement.move_goal == 0) Move(key, {});
   }
+}
+
+bool BalanceCluster::HasOutage() const {
+  int staying = 0;
+  int down = 0;
+  world_.image().ForEachBroker([&](const image::BrokerState& broker) {
+    if (!broker.leaving) ++staying;
+    if (!broker.leaving && broker.fenced) ++down;
+  });
+  return 3 * down > staying;
+}
+
+int64_t BalanceCluster::NeededBytes(BrokerId id) {
+  int64_t needed = world_.brokers()[id.value()].foreign_bytes;
+  for (const TopicPartition& each : world_.image().PartitionsOn(id))
+    needed += world_.contents()[each].bytes;
+  return needed;
 }
 
 std::string BalanceCluster::FindUnrepaired() {
   const image::ClusterImage& image = world_.image();
-  int staying = 0;
-  int down = 0;
-  image.ForEachBroker([&](const image::BrokerState& broker) {
-    if (!broker.leaving) ++staying;
-    if (!broker.leaving && broker.fenced) ++down;
-  });
-  if (3 * down > staying) return "";
+  if (HasOutage()) return "";
   for (const auto& [key, content] : world_.contents()) {
     const image::PartitionState& state = *image.FindPartition(key);
     if (!state.HasLeader() ||
@@ -227,9 +268,9 @@ std::string BalanceCluster::FindUnrepaired() {
                             known->id)) {
         ++good;
       } else {
-        has_room |=
-            broker.copies_new_replicas &&
-            broker.UsedBytes() + content.bytes < broker.disk_bytes / 10 * 8;
+        has_room |= broker.copies_new_replicas &&
+                    NeededBytes(known->id) + content.bytes <
+                        broker.disk_bytes / 100 * kDiskPercentMax;
       }
     }
     if (has_room && good < std::max(state.ReplicationFactor(),
@@ -241,6 +282,7 @@ std::string BalanceCluster::FindUnrepaired() {
 
 void BalanceCluster::ComeToRest() {
   for (auto& [id, broker] : world_.brokers()) broker.copies_new_replicas = true;
+  for (auto& [key, content] : world_.contents()) content.growth = 0;
   // This ends the pauses and the averages that the faults have caused.
   world_.FailOver();
   const config::BalanceSettings settings(
@@ -260,6 +302,58 @@ void BalanceCluster::ComeToRest() {
     if (world_.now() > end || copies > 4 * std::ssize(world_.contents()))
       return Fail(absl::StrCat("B2: the moves have not ended after ", copies,
                                " copies"));
+  }
+}
+
+// The user's moves name two replicas.
+void BalanceCluster::CheckPinnedRacks() {
+  const auto rack_of = [this](BrokerId id) {
+    return world_.brokers()[id.value()].rack;
+  };
+  const image::ClusterImage& image = world_.image();
+  const auto accepts = [&](BrokerId id) {
+    const image::BrokerState* const known = image.FindBroker(id);
+    return known != nullptr && known->AcceptsNewReplicas();
+  };
+  for (const auto& [key, named] : named_) {
+    const image::PartitionState& state = *image.FindPartition(key);
+    const std::vector<BrokerId>& ids = state.replicas;
+    if (HasOutage() || !state.HasLeader() || ids.size() != 2 ||
+        !accepts(ids[0]) || !accepts(ids[1]) ||
+        planner::Without(ids, named).empty() ||
+        rack_of(ids[0]) != rack_of(ids[1]))
+      continue;
+    for (const auto& [id, broker] : world_.brokers()) {
+      if (accepts(BrokerId(id)) && broker.rack != rack_of(ids[0]) &&
+          NeededBytes(BrokerId(id)) + world_.contents()[key].bytes <
+              broker.disk_bytes / 10 * 7)
+        return Fail("B8: a repair has left " + NameOf(key) + " in one rack");
+    }
+  }
+}
+
+void BalanceCluster::FollowAdvice() {
+  BalanceOperator person(&world_, kModelDiskBytes * 3);
+  const std::string lasting = person.FollowAllAdvice([this](const auto& text) {
+    ++outcome_.hints;
+    space_taken_ = world_.now();
+    if (decisions_.trace()) outcome_.AddEvent(world_.now(), text);
+  });
+  if (!lasting.empty()) Fail("B7: the advice does not help: " + lasting);
+}
+
+void BalanceCluster::PauseCopies() {
+  if (decisions_.trace())
+    outcome_.AddEvent(world_.now(), "the operator pauses the copies");
+  world_.PauseCopies(true);
+  const BrokerId added(world_.AddBroker("rack0", kModelDiskBytes * 3));
+  int64_t replicas = 0;
+  for (int minutes = 0; minutes < 15; ++minutes) {
+    world_.Run(absl::Minutes(1));
+    const int64_t now = world_.image().CountPartitionsOn(added);
+    if (now == 0 && replicas > 0)
+      return Fail("B9: a pause has cancelled the moves to a new broker");
+    replicas = now;
   }
 }
 
@@ -288,8 +382,8 @@ void BalanceCluster::RestartAll() {
 void BalanceCluster::CheckChange(const TopicPartition& key,
                                  const image::PartitionState& before,
                                  const image::PartitionState& after) {
-  if (before.replicas == after.replicas) return;
   const int goal = after.placement.move_goal;
+  if (before.replicas == after.replicas) return;
   const std::string text = absl::StrCat(
       NameOf(key), ": replicas ", Listed(after.replicas), " adding ",
       Listed(after.adding), " removing ", Listed(after.removing), " in sync ",
@@ -301,34 +395,48 @@ void BalanceCluster::CheckChange(const TopicPartition& key,
   const bool manual =
       goal == 0 && (before.placement.move_goal == 0 || after.placement.pinned);
   if (manual) return;
-  if (after.isr.size() < std::min(before.isr.size(), before.replicas.size() -
-                                                         before.adding.size()))
+  if (after.isr.size() <
+      std::min(planner::Without(before.isr, before.adding).size(),
+               before.replicas.size() - before.adding.size()))
     Fail("B1: a move has lowered the in-sync replicas of " + text);
   if (before.IsMoving() && before.placement.move_goal == 0)
     Fail("B1: a user's move was changed: " + text);
-  if (after.placement.pinned && goal > v1::BALANCE_GOAL_REPLICAS)
+  const std::vector<BrokerId> taken =
+      planner::Without(after.removing, before.removing);
+  if (after.placement.pinned && goal > v1::BALANCE_GOAL_REPLICAS &&
+      (goal > v1::BALANCE_GOAL_SPACE ||
+       (named_.contains(key) && planner::Without(taken, named_[key]) != taken)))
     Fail("B1: a pinned partition moves: " + text);
   outcome_.cancelled +=
       std::ssize(planner::Without(before.adding, after.replicas));
   for (const BrokerId target :
        planner::Without(after.replicas, before.replicas)) {
     ++outcome_.copies[goal];
-    CheckRoom(key, target);
+    CheckRoom(key, before, target);
   }
 }
 
-void BalanceCluster::CheckRoom(const TopicPartition& key, BrokerId target) {
+void BalanceCluster::CheckRoom(const TopicPartition& key,
+                               const image::PartitionState& before,
+                               BrokerId target) {
   // The controller can know only what brokers have had the time to report.
   if (liar_ != 0 || world_.now() - space_taken_ <= absl::Minutes(1)) return;
+  const image::ClusterImage& image = world_.image();
   const BalanceWorld::Broker& broker = world_.brokers()[target.value()];
   int64_t needed = broker.foreign_bytes;
-  for (const TopicPartition& each : world_.image().PartitionsOn(target)) {
-    if (world_.image().FindPartition(each)->HasLeader())
-      needed += world_.contents()[each].bytes;
+  for (const TopicPartition& each : image.PartitionsOn(target)) {
+    const BalanceWorld::Content& content = world_.contents()[each];
+    if (image.FindPartition(each)->HasLeader())
+      needed += std::max<int64_t>(content.bytes - 6 * content.growth, 0);
   }
-  if (needed > broker.disk_bytes)
-    Fail(absl::StrCat("B3: ", NameOf(key), " fills the disk of broker ",
-                      target.value()));
+  const std::string disk = " the disk of broker " + target.ToString();
+  if (needed > broker.disk_bytes) Fail("B3: " + NameOf(key) + " fills" + disk);
+  const bool requested =
+      std::any_of(before.replicas.begin(), before.replicas.end(),
+                  [&](BrokerId id) { return image.FindBroker(id)->leaving; });
+  if (needed > broker.disk_bytes / 100 * kDiskPercentMax + 100 && !requested &&
+      !world_.RefusesProducers(key, before))
+    Fail("B6: " + NameOf(key) + " takes" + disk + " above the limit");
 }
 
 std::string BalanceCluster::NameOf(const TopicPartition& key) const {

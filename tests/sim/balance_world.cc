@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "metadata/image/features.h"
+#include "metadata/view/health_view.h"
 #include "tests/controller/planner/registrations.h"
 #include "tests/metadata/image/image_builder.h"
 
@@ -183,6 +184,30 @@ void BalanceWorld::Move(const TopicPartition& key,
   CHECK(Call(request).ok()) << response_.status();
 }
 
+void BalanceWorld::Unpin(const TopicPartition& key) {
+  v1::ReassignPartitionsRequest request;
+  v1::PartitionReassignment& change = *request.add_partitions();
+  change.mutable_topic()->set_name(image().FindTopic(key.topic)->name);
+  change.set_partition(key.partition.value());
+  change.set_unpin(true);
+  CHECK(Call(request).ok()) << response_.status();
+}
+
+void BalanceWorld::PauseCopies(bool paused) {
+  copies_paused_ = paused;
+  Set("replica.catchup.max.bytes.per.second", paused ? "0" : "-1");
+}
+
+v1::CheckHealthResponse BalanceWorld::CheckHealth() const {
+  return view::CheckHealth(image(), controller_->DescribeHealth());
+}
+
+bool BalanceWorld::RefusesProducers(const TopicPartition& key,
+                                    const image::PartitionState& state) const {
+  return std::ssize(state.isr) <
+         planner::ElectionSettings(image()).MinInSync(key.topic, state);
+}
+
 void BalanceWorld::Register(int id) {
   Broker& broker = brokers_[id];
   internal::v1::RegisterBroker registration =
@@ -288,7 +313,7 @@ void BalanceWorld::Copy(int id) {
   }
   std::sort(behind.begin(), behind.end());
   int64_t budget =
-      std::min(kCopiedPerRound, broker.disk_bytes - broker.UsedBytes());
+      copies_paused_ ? 0 : std::min(kCopiedPerRound, broker.FreeBytes());
   int64_t sharing = std::ssize(behind);
   for (const auto& [missing, key] : behind) {
     const int64_t copied = std::min(missing, budget / sharing--);
@@ -297,15 +322,50 @@ void BalanceWorld::Copy(int id) {
     const image::PartitionState& state = *image().FindPartition(key);
     if (state.placement.move_goal != 0) totals_.copied_bytes += copied;
     if (copied < missing) continue;
-    internal::v1::PartitionProposal proposal;
-    for (const BrokerId member : state.replicas) {
-      if (member != self && !Contains(state.isr, member)) continue;
-      auto& added = *proposal.add_isr();
-      added.set_broker_id(member.value());
-      added.set_broker_epoch(image().FindBroker(member)->epoch.value());
-    }
-    Propose(key, proposal);
+    std::vector<BrokerId> members = state.isr;
+    members.push_back(self);
+    ProposeInSync(key, members);
   }
+}
+
+void BalanceWorld::ProposeInSync(const TopicPartition& key,
+                                 const std::vector<BrokerId>& members) {
+  internal::v1::PartitionProposal proposal;
+  for (const BrokerId id : image().FindPartition(key)->replicas) {
+    if (!Contains(members, id)) continue;
+    auto& member = *proposal.add_isr();
+    member.set_broker_id(id.value());
+    member.set_broker_epoch(image().FindBroker(id)->epoch.value());
+  }
+  Propose(key, proposal);
+}
+
+void BalanceWorld::Grow(const TopicPartition& key, Content& content) {
+  if (content.growth == 0 || content.bytes >= content.bytes_max) return;
+  const image::PartitionState state = *image().FindPartition(key);
+  if (!state.HasLeader() || RefusesProducers(key, state)) return;
+  std::vector<BrokerId> full;
+  int64_t added = content.growth;
+  for (const BrokerId id : state.isr) {
+    const int64_t free = brokers_[id.value()].FreeBytes();
+    if (free == 0) full.push_back(id);
+    added = std::min(added, free);
+  }
+  content.bytes += added;
+  for (const BrokerId id : state.isr)
+    brokers_[id.value()].replicas[key] += added;
+  const std::vector<BrokerId> others = planner::Without(state.isr, full);
+  if (full.empty() || others.empty()) return;
+  if (Contains(full, state.leader)) {
+    internal::v1::PartitionProposal proposal;
+    proposal.set_successor(others[0].value());
+    return Propose(key, proposal);
+  }
+  // The leader has one batch that the follower lacks.
+  ++content.bytes;
+  const std::vector<BrokerId> members = planner::Without(state.isr, {full[0]});
+  for (const BrokerId id : members) ++brokers_[id.value()].replicas[key];
+  ProposeInSync(key, members);
 }
 
 void BalanceWorld::DeliverPlan() {
@@ -331,6 +391,7 @@ void BalanceWorld::Run(absl::Duration time) {
     for (const auto& [id, broker] : brokers_) {
       if (broker.session.has_value()) Copy(id);
     }
+    for (auto& [key, content] : contents_) Grow(key, content);
   }
 }
 

@@ -42,12 +42,15 @@ class BalanceWorld {
     std::map<TopicPartition, int64_t> replicas = {};
 
     int64_t UsedBytes() const;
+    int64_t FreeBytes() const { return disk_bytes - UsedBytes(); }
   };
-  // Retention keeps the size of a partition constant.
+  // A partition grows in each round until retention keeps its size constant.
   struct Content {
     int64_t bytes = 0;
     int64_t produced = 0;
     int64_t fetched = 0;
+    int64_t growth = 0;
+    int64_t bytes_max = 0;
   };
   struct Totals {
     int64_t events = 0;
@@ -100,6 +103,16 @@ class BalanceWorld {
   v1::BrokerResult Decommission(int id);
   // Without `replicas`, it cancels the move.
   void Move(const TopicPartition& key, const std::vector<int>& replicas);
+  void Unpin(const TopicPartition& key);
+  // Stops or continues all copies, as an operator does.
+  void PauseCopies(bool paused);
+
+  v1::CheckHealthResponse CheckHealth() const;
+  balance::BalanceInput PlanInput() const {
+    return controller_->auto_moves().InputFor(image(), now_);
+  }
+  bool RefusesProducers(const TopicPartition& key,
+                        const image::PartitionState& state) const;
 
   void Run(absl::Duration time = kRound);
   // Whether no goal moves or waits.
@@ -119,6 +132,10 @@ class BalanceWorld {
   internal::v1::LoadReport ReportOf(int id) const;
   void HandOver();
   void Copy(int id);
+  // A full leader hands over, and a full follower leaves the in-sync replicas.
+  void Grow(const TopicPartition& key, Content& content);
+  void ProposeInSync(const TopicPartition& key,
+                     const std::vector<BrokerId>& members);
   // Sends a proposal in the name of the partition's leader.
   void Propose(const TopicPartition& key,
                internal::v1::PartitionProposal proposal);
@@ -139,6 +156,7 @@ class BalanceWorld {
   active::AutoMoves::Input asked_;
   active::AutoMoves::Plan plan_;
   bool slow_plans_ = false;
+  bool copies_paused_ = false;
 
   Totals totals_;
   Hooks hooks_;

@@ -10,7 +10,6 @@
 #include "broker/remote/remote_context.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
-#include "tests/sim/known_faults.h"
 
 namespace barnabas::sim {
 namespace {
@@ -226,7 +225,8 @@ void LastingPhase::EndFault() {
     deps_.health->OnProgress({Work::kPartition, each->key});
     deps_.health->OnProgress({Work::kUpload, each->key});
   }
-  deps_.health->OnProgress({Work::kQueue, deps_.tasks.key, probed_.name});
+  for (const ProbeClient::Queue* queue : {&probed_, &blocked_})
+    deps_.health->OnProgress({Work::kQueue, deps_.tasks.key, queue->name});
 }
 
 bool LastingPhase::ReachesStore(BrokerId broker) const {
@@ -439,9 +439,15 @@ void LastingPhase::CheckQueue() {
     return absl::OkStatus();
   });
   // The call only makes the leader search the backlog for a free key.
-  client_.Receive(blocked_, absl::Hours(1)).IgnoreError();
-  // The health checker does not learn that this queue waits.
-  Excuse(kQueueAtItsLimit, *deps_.counts);
+  const auto free = client_.Receive(blocked_, absl::Hours(1));
+  const HealthChecker::Subject stopped{HealthChecker::Work::kQueue, key,
+                                       blocked_.name};
+  if (free.ok() && free->empty() &&
+      deps_.cluster.checker->CommittedEnd(key).value() > deps_.unfinished_max) {
+    deps_.health->OnWaiting(stopped);
+  } else {
+    deps_.health->OnProgress(stopped);
+  }
   const HealthChecker::Subject subject{HealthChecker::Work::kQueue, key,
                                        probed_.name};
   deps_.health->OnWaiting(subject);

@@ -95,7 +95,7 @@ void ReplicatedCluster::CountMixedEvents() {
   }
   counts["reported stalls"] = health_.counts().reported_stalls;
   if (queues_ == nullptr) return;
-  for (const auto& [name, count] : queues_->checker().evicted())
+  for (const auto& [name, count] : queues_->checker().named_counts())
     counts[name] += count;
 }
 

@@ -112,10 +112,35 @@ bool QueueChecker::IsEvicted(const QueueHistory& history, Offset offset) const {
 
 void QueueChecker::CountIfEvicted(const char* event,
                                   const QueueHistory& history, Offset offset) {
-  if (IsEvicted(history, offset)) ++evicted_[event];
+  if (IsEvicted(history, offset)) ++named_counts_[event];
+}
+
+bool QueueChecker::IsPaused(const image::ClusterImage& image,
+                            const SimQueue& queue) {
+  const auto& own = image.Settings(image::ConfigScope::kGroup, queue.name);
+  const auto found = own.find("queue.paused");
+  return found != own.end() && found->second == "true";
+}
+
+void QueueChecker::WatchPauses() {
+  for (const SimQueue* queue :
+       {histories_.front().queue, histories_.back().queue}) {
+    if (IsPaused(deps_.replicas->image(), *queue) &&
+        std::all_of(deps_.brokers->begin(), deps_.brokers->end(),
+                    [&](const auto& broker) {
+                      return !broker->up() ||
+                             IsPaused(broker->table().image(), *queue);
+                    })) {
+      if (paused_since_.try_emplace(queue, Now()).second)
+        ++counts_[QueueCounts::kPause];
+    } else {
+      paused_since_.erase(queue);
+    }
+  }
 }
 
 void QueueChecker::OnTask() {
+  WatchPauses();
   // The causes are read before their effects.
   absl::Status followed;
   for (auto& [key, log] : logs_) followed.Update(log.Follow());
@@ -146,6 +171,12 @@ std::vector<SimDelivery*> QueueChecker::OnReceived(
     const queue::LeaseToken token =
         queue::LeaseToken::Parse(each.token()).value();
     QueueHistory* const history = Find(queue.name, token.partition);
+    if (history == nullptr) {
+      deps_.violations->Break(absl::StrCat("Q12: a worker of queue ",
+                                           queue.name, " gets a record of ",
+                                           each.topic()));
+      break;
+    }
     added.push_back(Add({.history = history,
                          .offset = token.offset,
                          .value = each.record().value(),
@@ -221,6 +252,9 @@ SimDelivery* QueueChecker::Add(SimDelivery given, size_t response_size) {
   QueueHistory& history = *delivery.history;
   const queue::QueueSettings& settings = history.queue->settings;
   delivery.answered = Now();
+  if (const auto paused = paused_since_.find(history.queue);
+      paused != paused_since_.end() && delivery.earliest > paused->second)
+    Break("Q11", history, delivery.offset, "it is delivered during a pause");
   // An ordered delivery waits for a write.
   if (!settings.ordered)
     delivery.earliest = std::max(delivery.earliest, Now() - kAnswerDelayMax);
@@ -461,6 +495,7 @@ void QueueChecker::OnDescribed(const SimQueue& queue, absl::Duration asked,
   for (const v1::QueueProgress& progress : response.partitions()) {
     const TopicPartition key{image.FindTopic(progress.topic())->id,
                              PartitionIndex(progress.partition())};
+    if (Find(queue.name, key) == nullptr) continue;
     // A later leader may hold a call back until it has loaded the progress.
     if (progress.has_error() || image.FindPartition(key)->leader_epoch !=
                                     LeaderEpoch(progress.leader_epoch()))

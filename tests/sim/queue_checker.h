@@ -1,4 +1,4 @@
-// QueueChecker: checks Q1 to Q9.
+// QueueChecker: checks Q1 to Q12.
 //
 // It replays the committed log of the coordinators, and demands a cause for
 // each change of the stored progress (queue_progress_checks.cc). It compares
@@ -85,16 +85,21 @@ class QueueChecker {
   std::string FindUnfinished(const std::string& except = "");
   // Q1 for partitions that lose records. Call it when all are finished.
   void CheckReplacedRecords();
+  // Names a queue that has lost jobs without a finding of health.
+  std::string FindUnreportedRemoval() const;
+  // Demands a fate for each job, and adds the totals to `named_counts()`.
+  void CheckAccount(const std::string& when);
+  static bool IsPaused(const image::ClusterImage& image, const SimQueue& queue);
 
   std::deque<QueueHistory>& histories() { return histories_; }
   const RecordHistory& LogOf(const TopicPartition& key) const {
     return logs_.at(key);
   }
   QueueCounts& counts() { return counts_; }
-  // Counts an event in `evicted()` if only the store has the record.
+  // Counts an event in `named_counts()` if only the store has the record.
   void CountIfEvicted(const char* event, const QueueHistory& history,
                       Offset offset);
-  const NamedCounts& evicted() const { return evicted_; }
+  const NamedCounts& named_counts() const { return named_counts_; }
   uint64_t fingerprint() const { return fingerprint_; }
 
  private:
@@ -116,6 +121,8 @@ class QueueChecker {
   // Whether the leader must read the record from the store.
   bool IsEvicted(const QueueHistory& history, Offset offset) const;
 
+  void WatchPauses();
+
   // Completes `delivery`, whose `earliest` is the beginning of the call.
   SimDelivery* Add(SimDelivery delivery, size_t response_size);
   void CheckContent(const SimDelivery& delivery);
@@ -130,6 +137,8 @@ class QueueChecker {
   void ApplyChange(QueueHistory& history, Replayed& replayed);
   void CheckUnfinished(QueueHistory& history, const StoredProgress& next);
   void CheckFinished(QueueHistory& history, const StoredProgress& next);
+  // Checks that a finished record without a result has not been requeued.
+  void CheckNotRequeued(const QueueHistory& history, Offset offset);
   // Whether the log has nothing that the queue may deliver at `offset`.
   bool IsPassed(const QueueHistory& history, Offset offset);
   // No record from this offset on was trimmed or removed by retention.
@@ -149,7 +158,9 @@ class QueueChecker {
   // The version of the metadata for which ExpectPunctuality holds.
   std::optional<LogIndex> punctual_in_;
   QueueCounts counts_;
-  NamedCounts evicted_;
+  NamedCounts named_counts_;
+  // Since when all running brokers know that a queue is paused.
+  std::map<const SimQueue*, absl::Duration> paused_since_;
   uint64_t fingerprint_ = 0;
 };
 

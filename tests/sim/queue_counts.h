@@ -42,6 +42,8 @@ class QueueCounts {
     kReset,
     kRewind,
     kPunctualRedelivery,
+    kPause,
+    kRemovedLetter,
     kEvents,
   };
 
@@ -80,7 +82,9 @@ class QueueCounts {
         "requeued records",
         "resets",
         "losses that moved an end back",
-        "punctual redeliveries"};
+        "punctual redeliveries",
+        "pauses",
+        "letters of requeued records that were removed"};
     std::string text;
     for (int i = 0; i < kEvents; ++i) {
       absl::StrAppend(&text, i == 0 ? "" : ", ", counts_[i], " ", kNames[i]);

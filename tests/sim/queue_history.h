@@ -11,6 +11,7 @@
 #include <deque>
 #include <limits>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -120,6 +121,10 @@ struct QueueHistory {
     int64_t closed_in = -1;
     absl::Duration died = absl::InfiniteDuration();
     absl::Duration letter_committed = -absl::InfiniteDuration();
+    // When a Requeue has made it unfinished, unless it was closed since.
+    std::optional<absl::Duration> requeued;
+    // Why it last became finished, as the account of the jobs names it.
+    const char* fate = nullptr;
   };
 
   int64_t last_load() const { return std::ssize(loads) - 1; }
@@ -141,6 +146,10 @@ struct QueueHistory {
                                 each.revived.Contains(offset);
                        });
   }
+  // The same for a reset or a loss of records.
+  bool MayBeReset(absl::Duration since) const {
+    return MayBeRevived(kBeyondAllOffsets.Plus(-1), since);
+  }
 
   const SimQueue* queue = nullptr;
   SimPartition partition = {};
@@ -151,6 +160,8 @@ struct QueueHistory {
   // The stored progress at the last load.
   StoredProgress loaded = {};
   std::vector<Load> loads = {};
+  // The queue has begun here.
+  Offset start{0};
   std::map<Offset, Record> records = {};
   std::deque<Intervention> interventions = {};
 };

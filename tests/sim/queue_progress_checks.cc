@@ -16,6 +16,8 @@
 namespace barnabas::sim {
 namespace {
 
+constexpr char kRemovedFate[] = "removed";
+
 std::string ProgressText(const StoredProgress& progress) {
   std::string text = absl::StrCat("write ", progress.value.number(), ": ",
                                   progress.value.end().ShortDebugString());
@@ -161,6 +163,9 @@ void QueueChecker::CheckUnfinished(QueueHistory& history,
     if (next.IsDead(offset) && !stored.IsDead(offset)) {
       record.died = record.closed = Now();
       record.closed_in = history.last_load();
+      record.requeued.reset();
+    } else if (!next.IsDead(offset) && stored.IsClosed(offset)) {
+      record.requeued = Now();
     }
     if (offset >= next.end())
       return Break("Q1", history, offset, "it is stored above the end");
@@ -209,8 +214,10 @@ void QueueChecker::CheckFinished(QueueHistory& history,
   const StoredProgress& stored = history.stored;
   const queue::QueueSettings& settings = history.queue->settings;
   const bool is_start = !stored.value.has_end();
-  if (is_start && settings.start.kind == config::StartRule::Kind::kLatest)
+  if (is_start && settings.start.kind == config::StartRule::Kind::kLatest) {
+    history.start = next.end();
     return;
+  }
   std::vector<Offset> candidates;
   for (const auto& [offset, record] : stored.unfinished)
     candidates.push_back(offset);
@@ -237,17 +244,28 @@ void QueueChecker::CheckFinished(QueueHistory& history,
     QueueHistory::Record& record = history.records[offset];
     record.closed = Now();
     record.closed_in = history.last_load();
-    if (offset < reset_to) continue;
-    if (stored.IsDead(offset)) {
-      if (record.letter_committed >= record.died) continue;
-      if (!history.MayBeRevived(offset, Now()))
-        return Break("Q6", history, offset, "it is finished without a letter");
+    if (offset < reset_to) {
+      record.fate = "skipped by a reset";
+    } else if (stored.IsDead(offset) &&
+               record.letter_committed >= record.died) {
+      record.fate = "dead letters";
+    } else if (stored.IsDead(offset) && !history.MayBeRevived(offset, Now())) {
+      return Break("Q6", history, offset, "it is finished without a letter");
+    } else if (IsAccepted(history, record.deliveries, offset)) {
+      record.fate = "accepted";
+    } else if (IsPassed(history, offset)) {
+      record.fate = "aborted or compacted";
+      CheckNotRequeued(history, offset);
+    } else if (offset < log_start && (is_start || --removed >= 0)) {
+      record.fate = is_start ? "older than their queue" : kRemovedFate;
+      CheckNotRequeued(history, offset);
+    } else if (!has_letters && --given_up >= 0) {
+      record.fate = "given up without a dead-letter topic";
+    } else {
+      record.fate = nullptr;
     }
-    if (IsAccepted(history, record.deliveries, offset) ||
-        IsPassed(history, offset) ||
-        (offset < log_start && (is_start || --removed >= 0)) ||
-        (!has_letters && --given_up >= 0))
-      continue;
+    record.requeued.reset();
+    if (record.fate != nullptr) continue;
     if (has_letters && given_up > 0)
       return Break("Q6", history, offset, "it is finished, but was not dead");
     if (std::any_of(record.deliveries.begin(), record.deliveries.end(),
@@ -255,6 +273,54 @@ void QueueChecker::CheckFinished(QueueHistory& history,
         next.value.end().accepted() > stored.value.end().accepted())
       return Break("Q4", history, offset, "an earlier delivery finishes it");
     return Break("Q1", history, offset, "it is finished without a cause");
+  }
+}
+
+void QueueChecker::CheckNotRequeued(const QueueHistory& history,
+                                    Offset offset) {
+  const std::optional<absl::Duration> requeued =
+      history.records.at(offset).requeued;
+  if (requeued.has_value() && !history.MayBeReset(*requeued) &&
+      !history.queue->settings.dead_letter_topic.empty())
+    Break("Q10", history, offset, "it was requeued, and ends without a letter");
+}
+
+std::string QueueChecker::FindUnreportedRemoval() const {
+  const auto& losses = deps_.replicas->image().reported_losses();
+  for (const QueueHistory& history : histories_) {
+    const std::string subject = "queue " + history.queue->name;
+    const bool has_lost =
+        history.stored.value.end().removed() > 0 ||
+        std::any_of(
+            history.records.begin(), history.records.end(),
+            [](const auto& each) { return each.second.fate == kRemovedFate; });
+    if (has_lost &&
+        std::none_of(losses.begin(), losses.end(), [&](const auto& loss) {
+          return loss.subject() == subject &&
+                 loss.message().ends_with(history.partition.name);
+        }))
+      return absl::StrCat("health does not report that ", subject,
+                          " has lost jobs of ", history.partition.name,
+                          " (Q10)");
+  }
+  return "";
+}
+
+void QueueChecker::CheckAccount(const std::string& when) {
+  for (QueueHistory& history : histories_) {
+    const Offset end =
+        history.log == nullptr ? history.stored.end() : history.log->end();
+    for (Offset offset = history.start; offset < end; offset = offset.Next()) {
+      if (history.log != nullptr &&
+          history.log->At(offset).kind == RecordHistory::Kind::kMarker)
+        continue;
+      const char* const fate = history.stored.IsFinished(offset)
+                                   ? history.records[offset].fate
+                                   : "still waiting";
+      if (fate == nullptr)
+        return Break("Q10", history, offset, "the account lacks this job");
+      ++named_counts_[absl::StrCat("jobs ", when, " (", fate, ")")];
+    }
   }
 }
 
@@ -276,6 +342,8 @@ void QueueChecker::ReplayLetter(const record::RecordView& letter) {
   if (deps_.note != nullptr)
     Note(history, absl::StrCat("offset ", number, " has a letter"));
   ++counts_[QueueCounts::kLetter];
+  if (headers["barnabas.dlq.cause"] == "removed")
+    ++counts_[QueueCounts::kRemovedLetter];
   CountIfEvicted("evicted letters", history, offset);
   if (record.died > Now())
     return Break("Q6", history, offset, "its letter precedes its dead state");

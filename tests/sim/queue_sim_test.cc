@@ -14,7 +14,7 @@ ReplicationOutcome SimulateQueues(const SimOptions& options) {
 }
 
 TEST(QueueSimulationTest, InvariantsHoldAndAllRecordsFinishForEverySeed) {
-  constexpr int64_t kSeeds = 5;
+  constexpr int64_t kSeeds = 10;
   QueueCounts total;
   for (int64_t seed = 1; seed <= kSeeds; ++seed) {
     const ReplicationOutcome outcome = SimulateQueues(seed);

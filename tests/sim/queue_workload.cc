@@ -55,6 +55,7 @@ QueueWorkload::QueueWorkload(Deps deps)
   rates_.requeue = some(2, 0.15);
   rates_.refuse = some(3, 0.05);
   rates_.malformed = some(4, 0.1);
+  rates_.pause = some(3, 0.05);
 }
 
 std::vector<SimQueue> QueueWorkload::DrawQueues() const {
@@ -283,14 +284,25 @@ void QueueWorkload::Requeue(QueueHistory& history, int64_t choice) {
   const auto call = Intervene(history, Offset(0), {offset, offset.Next()});
   router->Requeue(
       {}, std::move(request), Now() + kOperatorTimeout,
-      [this, call, &history,
-       offset](const absl::StatusOr<v1::RequeueResponse>& response) {
+      [this, call, &history, offset,
+       choice](const absl::StatusOr<v1::RequeueResponse>& response) {
         if (!response.ok() || response->results(0).has_error() ||
             response->results(0).already_unfinished())
           return;
         ++checker_.counts()[QueueCounts::kRequeue];
         checker_.CountIfEvicted("evicted requeues", history, offset);
+        if (choice % 3 == 0 && history.log != nullptr &&
+            !history.partition.compacted)
+          RemoveSoon(history.partition.key, offset);
       });
+}
+
+void QueueWorkload::RemoveSoon(const TopicPartition& key, Offset offset) {
+  deps_.loop->After(absl::Milliseconds(1), [this, key, offset] {
+    if (phase_ == QueuePhase::kFaults &&
+        offset < deps_.cluster.checker->CommittedEnd(key))
+      ReplicationFaults::Trim(deps_.cluster, key, offset.Next());
+  });
 }
 
 void QueueWorkload::DescribeQueues() {
@@ -326,6 +338,31 @@ void QueueWorkload::PermitLetters(bool permitted) {
   leader->driver().Submit(std::move(request), [](const auto&) {});
 }
 
+bool QueueWorkload::IsPaused(const SimQueue& queue) const {
+  return QueueChecker::IsPaused(deps_.cluster.checker->image(), queue);
+}
+
+void QueueWorkload::Pause(const SimQueue& queue, bool paused) {
+  ControllerNode* const leader = LeaderAmong(*deps_.cluster.controllers);
+  if (leader == nullptr) return;
+  v1::AlterConfigRequest request;
+  AddValue("queue.paused", paused ? "true" : "false",
+           AddChange(v1::SCOPE_KIND_GROUP, queue.name, &request));
+  leader->driver().Submit(std::move(request), [](const auto&) {});
+}
+
+void QueueWorkload::AddMemberTopic(const SimQueue& queue) {
+  broker::QueueRouter* const router = AnyRouter();
+  if (router == nullptr) return;
+  broker::CoordinatorCall call;
+  call.set_queue(queue.name);
+  call.set_from_kafka(true);
+  call.mutable_create()->add_names(deps_.letters.name);
+  // The checker only demands that no worker gets these records.
+  router->CallCoordinator(std::move(call), Now() + kOperatorTimeout,
+                          [](const auto&) {});
+}
+
 void QueueWorkload::Step() {
   Decisions& d = decisions_;
   for (const SimPartition& partition : deps_.sources) Produce(partition);
@@ -347,10 +384,18 @@ void QueueWorkload::Step() {
   if (d.Chance(refuses_letters_ ? 0.05 : rates_.refuse) &&
       d.Take(refuses_letters_ ? "permit letters" : "refuse letters"))
     PermitLetters(refuses_letters_);
+  const SimQueue& chosen = queues_[choice % 2];
+  const bool paused = IsPaused(chosen);
+  if (d.Chance(paused ? 0.08 : rates_.pause) &&
+      d.Take(paused ? "resume" : "pause", choice % 2))
+    Pause(chosen, !paused);
+  if (d.Chance(0.003) && d.Take("add a member's topic", choice % 2))
+    AddMemberTopic(chosen);
   if (d.Chance(0.3)) DescribeQueues();
 }
 
 void QueueWorkload::Heal() {
+  checker_.CheckAccount("at the end of the faults");
   phase_ = QueuePhase::kDraining;
   for (const auto& producer : producers_) producer->End();
   for (const SimQueue& queue : queues_) StartWorkers(queue);
@@ -361,6 +406,9 @@ std::string QueueWorkload::Settle() {
                                    deps_.letters.name)
            .ok())
     PermitLetters(true);
+  for (const SimQueue& queue : queues_) {
+    if (IsPaused(queue)) Pause(queue, false);
+  }
   DescribeQueues();
   const SimPartition& jobs = deps_.sources.front();
   const Offset end = checker_.LogOf(jobs.key).end();
@@ -369,8 +417,10 @@ std::string QueueWorkload::Settle() {
   switch (phase_) {
     case QueuePhase::kFaults:
     case QueuePhase::kDraining:
+      if (missing.empty()) missing = checker_.FindUnreportedRemoval();
       if (!missing.empty()) return missing;
       checker_.CheckReplacedRecords();
+      checker_.CheckAccount("at the end");
       // The other phases take a fifth of a run.
       if (Draw(4) > 0) return "";
       phase_ = QueuePhase::kHolding;

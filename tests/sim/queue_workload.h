@@ -10,8 +10,9 @@
 //   volatile  loses records in power cuts and unclean elections, and has a
 //             short retention. Only the unordered queue reads it.
 //
-// Transactions write to the first two. The operator resets and requeues, and
-// makes the dead-letter topic refuse for a while.
+// Transactions write to the first two. The operator resets, requeues and
+// pauses, and makes the dead-letter topic refuse for a while. A client of Kafka
+// adds that topic to a queue.
 #ifndef BARNABAS_TESTS_SIM_QUEUE_WORKLOAD_H_
 #define BARNABAS_TESTS_SIM_QUEUE_WORKLOAD_H_
 
@@ -75,6 +76,7 @@ class QueueWorkload {
     double requeue = 0;
     double refuse = 0;
     double malformed = 0;
+    double pause = 0;
   };
 
   int64_t Draw(int64_t end) const {
@@ -96,6 +98,8 @@ class QueueWorkload {
 
   void Reset(QueueHistory& history, int64_t choice);
   void Requeue(QueueHistory& history, int64_t choice);
+  // Trims a requeued record away, as retention may do with an old job.
+  void RemoveSoon(const TopicPartition& key, Offset offset);
   // The callback of the call must keep the result. A broker may send the call
   // on until it has answered or died, even after the deadline.
   std::shared_ptr<void> Intervene(QueueHistory& history, Offset finished_below,
@@ -103,6 +107,9 @@ class QueueWorkload {
   // Ends the interventions; see QueueChecker::OnDescribed.
   void DescribeQueues();
   void PermitLetters(bool permitted);
+  bool IsPaused(const SimQueue& queue) const;
+  void Pause(const SimQueue& queue, bool paused);
+  void AddMemberTopic(const SimQueue& queue);
 
   const Deps deps_;
   Decisions& decisions_;

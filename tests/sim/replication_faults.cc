@@ -270,7 +270,9 @@ void ReplicationFaults::OnPartition(const SimPartition& partition) {
       broker.Compact(partition.key);
     }
   } else if (trim && d.Take("trim", number, part)) {
-    Trim(partition, part);
+    const Offset end = deps_.checker->CommittedEnd(partition.key);
+    if (Trim(deps_, partition.key, Offset(end.value() * part / 100)))
+      ++counts_.trims;
   }
   const bool minimum = d.Chance(rates_.minimum);
   // Either could let a wrong log commit records without the replica that would
@@ -288,21 +290,20 @@ void ReplicationFaults::OnPartition(const SimPartition& partition) {
   }
 }
 
-void ReplicationFaults::Trim(const SimPartition& partition, int64_t part) {
-  const image::PartitionState* state =
-      deps_.checker->image().FindPartition(partition.key);
-  const Offset end = deps_.checker->CommittedEnd(partition.key);
-  const Offset target(end.value() * part / 100);
-  for (const auto& broker : *deps_.brokers) {
+bool ReplicationFaults::Trim(const Deps& deps, const TopicPartition& key,
+                             Offset target) {
+  const image::PartitionState* state = deps.checker->image().FindPartition(key);
+  for (const auto& broker : *deps.brokers) {
     if (broker->id() != state->leader || !broker->up()) continue;
-    ++counts_.trims;
-    deps_.checker->OnTrimRequested(partition.key, broker->id(), target);
-    broker->Trim(partition.key, target,
-                 [checker = deps_.checker, key = partition.key,
-                  target](const absl::Status& result) {
-                   if (result.ok()) checker->OnTrimmed(key, target);
-                 });
+    deps.checker->OnTrimRequested(key, broker->id(), target);
+    broker->Trim(
+        key, target,
+        [checker = deps.checker, key, target](const absl::Status& result) {
+          if (result.ok()) checker->OnTrimmed(key, target);
+        });
+    return true;
   }
+  return false;
 }
 
 void ReplicationFaults::SetMinimum(const SimPartition& partition,

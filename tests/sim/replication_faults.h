@@ -86,6 +86,9 @@ class ReplicationFaults {
   // Whether this run has only planned changes.
   bool planned_only() const { return planned_only_; }
 
+  // Asks the leader for a trim. Returns false if the leader is down.
+  static bool Trim(const Deps& deps, const TopicPartition& key, Offset target);
+
  private:
   // Probability of each fault in a step.
   struct Rates {
@@ -113,7 +116,6 @@ class ReplicationFaults {
   void OnLinks();
   void DeposeUnnoticed();
   void OnPartition(const SimPartition& partition);
-  void Trim(const SimPartition& partition, int64_t part);
   void SetMinimum(const SimPartition& partition, int64_t minimum);
   void Move(const SimPartition& partition, int64_t first);
 

@@ -118,8 +118,9 @@ void TransactionChecker::CheckOrphans(BrokerNode& broker) {
                           "partition ", index.value(),
                           " has lost transactions of unknown ids"));
                     });
-    // The reports of orphans have no subject.
-    if (!expected && !loss.subject().empty())
+    // The reports of orphans have no subject. QueueChecker knows its own.
+    if (!expected && !loss.subject().empty() &&
+        !loss.subject().starts_with("queue "))
       Break(absl::StrCat("T18: nothing is lost, but broker ",
                          broker.id().value(), " reports for ", loss.subject(),
                          ": ", loss.message()));

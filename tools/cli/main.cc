@@ -26,6 +26,7 @@
 #include "tools/cli/frame/session.h"
 #include "tools/cli/output/terminal.h"
 #include "tools/cli/output/text_sink.h"
+#include "tools/cli/queue/unfinished_jobs.h"
 #include "tools/cli/root.h"
 
 namespace {
@@ -87,6 +88,7 @@ int main(int argc, char** argv) {
   world.environment = Environment;
   world.ask = Ask;
   world.dialing = barnabas::cli::RealDialing();
+  world.dialing.deletion_warnings = barnabas::cli::WarningsForDeletion;
   const int code = barnabas::cli::RunApp(
       barnabas::cli::RootCommand,
       std::vector<std::string>(argv + 1, argv + argc), world);

@@ -152,6 +152,7 @@ class ShareOffsetReset final
     const std::set<std::string> names = Plan();
     if (names.empty()) return call_->Reply(response_);
     internal::v1::QueueCoordinatorCall create;
+    create.set_from_kafka(true);
     for (const std::string& name : names)
       create.mutable_create()->add_names(name);
     Call(std::move(create),
@@ -270,6 +271,7 @@ class ShareOffsetDeletion final
         entry.topic_id = topic->id;
     }
     if (!change.has_remove()) return call_->Reply(response_);
+    change.set_from_kafka(true);
     Call(std::move(change),
          [self = shared_from_this()](const FoundQueue& left) {
            if (!left.ok()) return self->Refuse(left.status());

@@ -17,7 +17,7 @@ from ._api import (
     enum_word,
     optional,
 )
-from ._cluster import Cluster
+from ._cluster import LOG, Cluster
 from ._errors import Error, PermissionDeniedError
 from ._login import Credential
 from ._offsets import OffsetRange
@@ -364,18 +364,44 @@ class Admin:
         return self._change('Queues/' + method, queue=queue, **fields)
 
     def create_queue(self, queue: str, topics: str | Sequence[str] = (), *,
-                     settings: Settings | None = None) -> None:
+                     settings: Settings | None = None,
+                     retry_ms: int | None = None) -> None:
         """Creates a queue and its dead-letter topic.
 
         If the queue exists, it adds the topics and changes the settings.
+        `retry_ms` chooses the number of deliveries, so that a failing record is
+        retried for at least this time.
         """
         encoded = {each['key']: each['value']
                    for each in _encode_settings(settings or {})}
         if None in encoded.values():
             raise ValueError('a setting is None; pass its value')
         # Like a read, this call can be repeated.
-        self._read('Queues/CreateQueue', queue=queue, settings=encoded,
-                   topics=[topics] if isinstance(topics, str) else topics)
+        created = self._read(
+            'Queues/CreateQueue', queue=queue, settings=encoded,
+            topics=[topics] if isinstance(topics, str) else topics,
+            retry_ms=retry_ms)
+        for warning in created.warnings:
+            LOG.warning('Queue %s: %s', queue, warning)
+        if retry_ms is not None and not created.HasField('retries'):
+            LOG.warning('The broker is too old for retry_ms, so queue %s keeps '
+                        'its number of deliveries', queue)
+
+    def pause_queue(self, queue: str, paused: bool = True) -> None:
+        """Stops the deliveries of a queue, or continues them with False."""
+        # The settings of a misspelt name would be stored without an error.
+        self._read('Queues/DescribeQueue', queue=queue)
+        results = self._change('ConfigAdmin/AlterConfig', changes=[{
+            'scope': {'kind': 'SCOPE_KIND_GROUP', 'name': queue},
+            'settings': _encode_settings({'queue.paused': paused})}]).results
+        _check_results(results, lambda _: queue)
+
+    def remove_queue_topics(self, queue: str,
+                            topics: str | Sequence[str]) -> None:
+        """Stops reading topics, and forgets their unfinished records."""
+        self._change_queue(
+            'RemoveQueueTopics', queue,
+            topics=[topics] if isinstance(topics, str) else topics)
 
     def list_queues(self) -> list[str]:
         """Returns all names. Raises if a coordinator does not answer."""
@@ -716,6 +742,8 @@ class AsyncAdmin:
     delete_group = _in_thread(Admin.delete_group)
     remove_member = _in_thread(Admin.remove_member)
     create_queue = _in_thread(Admin.create_queue)
+    pause_queue = _in_thread(Admin.pause_queue)
+    remove_queue_topics = _in_thread(Admin.remove_queue_topics)
     list_queues = _in_thread(Admin.list_queues)
     describe_queue = _in_thread(Admin.describe_queue)
     reset_queue = _in_thread(Admin.reset_queue)

@@ -126,6 +126,8 @@ class Leases:
         # Only the receiving thread uses this.
         self._receive_timeout = TransferTimeout(RECOVERY_S + (
             options.lease_ms / 1000 if options.lease_ms else _ASSUMED_LEASE_S))
+        # The receiving thread has logged these once.
+        self._warnings: set[str] = set()
         # All leases whose settlement is not answered, oldest first.
         self._leases: dict[Lease, None] = {}
         self._unused: collections.deque[Lease] = collections.deque()
@@ -171,8 +173,10 @@ class Leases:
                 answered_at = now
             if ended.error and not self.closed:
                 # A loop that never ends by itself serves the other partitions.
-                since = answered_at if timeout == math.inf else began
-                if (self._is_final(ended) or
+                endless = timeout == math.inf
+                since = answered_at if endless else began
+                if ((self._is_final(ended) and
+                     not (endless and ended.answered)) or
                         now - since >= self._options.reconnect_timeout):
                     raise ended.error
                 idle_since = now
@@ -373,9 +377,22 @@ class Leases:
             attempt.error = _as_error(cause)
             return []
         attempt.answered, attempt.has_records = True, bool(response.deliveries)
-        if response.errors and not response.deliveries:
-            attempt.error = _errors.from_message(response.errors[0].error)
+        errors = [_errors.from_message(each.error) for each in response.errors]
+        for error in errors:
+            if isinstance(error, PermissionDeniedError):
+                self._warn_once(f'a topic: {error.message}')
+        if response.topics_hidden:
+            self._warn_once('topics that it may not describe; it needs READ on '
+                            'them')
+        if errors and not response.deliveries:
+            attempt.error = errors[0]
         return list(response.deliveries)
+
+    def _warn_once(self, left_out: str) -> None:
+        if left_out not in self._warnings:
+            self._warnings.add(left_out)
+            LOG.warning('The worker of queue %s leaves out %s',
+                        self._options.queue, left_out)
 
     def _settle_when_due(self) -> None:
         while due := self._next_due():

@@ -75,13 +75,22 @@ class Queue:
     members: list[QueueMember]
     # The queue has further topics, which the caller may not describe.
     topics_hidden: bool = False
+    # Those of `topics` that only Kafka's share consumers read.
+    member_topics: list[str] = dataclasses.field(default_factory=list)
+    paused: bool = False
+    # How long a record that always fails is retried.
+    retry_ms: int = 0
 
     @property
     def finished(self) -> bool:
-        """Whether all partitions have answered, and have nothing left to do."""
+        """Whether all partitions have answered, and have nothing left to do.
+
+        The partitions of `member_topics` do not count.
+        """
         return not any(
             each.error or each.backlog or each.leased or each.delayed or
-            each.dead for each in self.partitions.values())
+            each.dead for key, each in self.partitions.items()
+            if key.topic not in self.member_topics)
 
 
 def _decode_progress(found: Message) -> QueueProgress:
@@ -106,4 +115,6 @@ def decode_queue(found: Message) -> Queue:
         {TopicPartition(each.topic, each.partition): _decode_progress(each)
          for each in found.partitions},
         [QueueMember(each.id, each.client_name, each.host, list(each.topics))
-         for each in found.members], found.queue.topics_hidden)
+         for each in found.members], found.queue.topics_hidden,
+        list(found.queue.member_topics), found.queue.paused,
+        found.queue.retries.duration_ms)

@@ -169,7 +169,7 @@ TEST_F(ReplicatedQueueTest, AnUnconfirmedTrimLetsTheReplicaWithTheJobsLead) {
 TEST_F(QueueDispatcherTest, RequeueWaitsForItsDownloads) {
   SettleEvicted("abcde", 5, v1::SETTLE_ACTION_ACCEPT);
   EXPECT_EQ(Requeue({4, 0, 2}).ShortDebugString(),
-            "results { } results { } results { }");
+            "results { } results { } results { } room: 100000");
   EXPECT_EQ(Receive(), "0 2 4");
 }
 

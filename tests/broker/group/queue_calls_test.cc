@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
@@ -14,7 +15,8 @@ namespace {
 // The queue is "q", and its progress is that in partition 0 of "orders".
 class QueueCallsTest : public GroupCoreTest {
  protected:
-  QueueCallsTest() : GroupCoreTest(image::kQueuesLevel) {
+  explicit QueueCallsTest(int32_t level = image::kQueuesLevel)
+      : GroupCoreTest(level) {
     Next().mutable_create()->add_names("orders");
     id_ = Last().value().value().id();
   }
@@ -167,6 +169,43 @@ TEST_F(QueueCallsTest, AQueueHasAtMostAThousandPartitions) {
   AddTopic("wide", 997);
   Next().mutable_create()->add_names("wide");
   EXPECT_EQ(LastError(), ErrorCode::kGroupFull);
+}
+
+class MemberTopicsTest : public QueueCallsTest {
+ protected:
+  MemberTopicsTest() : QueueCallsTest(image::kQueuePauseLevel) {}
+
+  // Returns whether only members read the topic afterwards.
+  bool Add(const std::string& name, const std::string& topic, bool from_kafka) {
+    group::QueueCall& call = Next(name);
+    call.set_from_kafka(from_kafka);
+    call.mutable_create()->add_names(topic);
+    v1::QueueSummary summary;
+    AddTopicNames(Last().value().value(), &summary);
+    return std::count(summary.member_topics().begin(),
+                      summary.member_topics().end(), topic) > 0;
+  }
+};
+
+TEST_F(MemberTopicsTest, OnlyCreateQueueGivesTopicsToTheWorkersOfItsQueue) {
+  EXPECT_FALSE(Add("q", "orders", /*from_kafka=*/true));
+  EXPECT_TRUE(Add("q", "refunds", /*from_kafka=*/true));
+  EXPECT_FALSE(Add("q", "refunds", /*from_kafka=*/false));
+}
+
+TEST_F(MemberTopicsTest, AllWorkersReadAQueueThatKafkaHasCreated) {
+  EXPECT_FALSE(Add("shared", "orders", /*from_kafka=*/true));
+  EXPECT_FALSE(Add("shared", "invoices", /*from_kafka=*/false));
+  EXPECT_FALSE(Add("shared", "refunds", /*from_kafka=*/true));
+}
+
+TEST_F(MemberTopicsTest, AMemberKeepsOnlyItsOwnTopicsFromBeingRemoved) {
+  Add("q", "refunds", /*from_kafka=*/false);
+  NextHeartbeat(0, true);
+  Next().mutable_remove()->add_names("orders");
+  EXPECT_EQ(LastError(), ErrorCode::kGroupNotEmpty);
+  Next().mutable_remove()->add_names("refunds");
+  EXPECT_EQ(Last().value().value().topics_size(), 1);
 }
 
 }  // namespace

@@ -368,5 +368,36 @@ TEST(NoteTest, IsCutBetweenCharacters) {
   EXPECT_EQ(NoteOf(""), nullptr);
 }
 
+TEST_F(QueuePartitionTest, ARequeuedRecordThatTheLogLosesIsDeadAgain) {
+  settings_.traces_removals = true;
+  ChangeLeader();
+  queue_->Advance(Offset(3));
+  for (const int64_t offset : {0, 1, 2}) queue_->Requeue(Offset(offset), 0);
+  queue_->Admit(Offset(3), 0);
+  // The mark outlasts a delivery, a return and a change of the leader.
+  Settle(0, Deliver(0), Action::kReturn);
+  const LeaseId lease = Deliver(1);
+  ChangeLeader();
+  queue_->Drop(Offset(2));
+  EXPECT_EQ(queue_->RemoveBelow(Offset(4)), 1);
+  Settle(1, lease, Action::kRelease);
+  EXPECT_EQ(queue_->RemoveBelow(Offset(4)), 0);
+  ChangeLeader();
+  EXPECT_THAT(queue_->unfinished().dead(),
+              ElementsAre(Offset(0), Offset(1), Offset(2)));
+  EXPECT_EQ(queue_->unfinished().Find(Offset(0))->cause, Cause::kRemoved);
+}
+
+TEST_F(QueuePartitionTest, TheNextLeaderKnowsOfARemovalWithoutAReport) {
+  settings_.traces_removals = true;
+  ChangeLeader();
+  queue_->RemoveBelow(Offset(2));
+  ChangeLeader();
+  EXPECT_TRUE(queue_->totals().removal_unreported());
+  queue_->NoteRemovalReported();
+  ChangeLeader();
+  EXPECT_FALSE(queue_->totals().removal_unreported());
+}
+
 }  // namespace
 }  // namespace barnabas::queue

@@ -56,6 +56,20 @@ class QueuesTest(unittest.TestCase):
                     values.append(job.value.decode())
         return ''.join(values)
 
+    def test_pauses_retry_times_and_topics_can_be_changed(self):
+        self.create('changed', 'a')
+        self.admin.create_topic('changed.2', 1)
+        self.admin.create_queue('changed', 'changed.2', retry_ms=60_000)
+        self.admin.pause_queue('changed')
+        self.admin.remove_queue_topics('changed', 'changed.2')
+
+        def state():
+            queue = self.admin.describe_queue('changed')
+            return queue.paused, queue.retry_ms, queue.topics
+        wait_for('the changes', lambda: state() == (True, 63_000, ['changed']))
+        self.admin.pause_queue('changed', False)
+        self.assertEqual('a', self.accept(1))
+
     def test_failed_jobs_become_dead_letters_and_can_be_requeued(self):
         self.create('mail', 'abc', share_delivery_count_limit=2,
                     queue_backoff_min_ms=0)

@@ -300,6 +300,14 @@ class FailureTest(WorkerCase):
         self.assertEqual([b'a'], [
             job.value for job in self.worker('a').jobs(timeout=0)])
 
+    def test_an_endless_loop_warns_of_topics_that_it_may_not_read(self):
+        refused = {'errors': [refusal(ErrorCode.TOPIC_PERMISSION_DENIED)],
+                   'topics_hidden': True}
+        self.broker.responses = [refused] * 3
+        with self.assertLogs('barnabas', 'WARNING') as logs:
+            self.assertEqual(b'a', next(iter(self.worker('a'))).value)
+        self.assertEqual(2, sum('leaves out' in line for line in logs.output))
+
     def test_lasting_failures_and_refusals_raise(self):
         for response, kind in (
                 (None, barnabas.UnavailableError),

@@ -58,6 +58,12 @@ class BalanceTest : public testing::Test {
     return world_.plan().status.goals(goal - 1);
   }
   std::string Status() { return world_.plan().status.ShortDebugString(); }
+  std::string Notes() {
+    std::string text;
+    for (const v1::HealthFinding& note : world_.plan().notes)
+      text += note.message() + "; " + note.hint() + "\n";
+    return text;
+  }
   void Settle() { ASSERT_TRUE(world_.Settle(Hours(2))) << Status(); }
 
   BalanceWorld world_;
@@ -294,6 +300,104 @@ TEST_F(BalanceTest, SeveralMovesTogetherDoNotFillADisk) {
               HasSubstr("too little space"));
 }
 
+TEST_F(BalanceTest, NewBrokersRelieveTwoFullDisks) {
+  for (const int size : {60, 60, 66}) world_.AddBroker("", size * kGigabyte);
+  Create("t", 3, 3, {15 * kGigabyte, 0, 0, 100 * kMegabyte, 24 * kGigabyte});
+  world_.Run(Minutes(30));
+  ASSERT_TRUE(world_.RefusesProducers(Key(0), Topic().partitions[0]));
+  EXPECT_THAT(Notes(), HasSubstr("no replica can leave it; add a broker"));
+  AddBrokers(2);
+  world_.Run(Hours(1));
+  Settle();
+  for (int i = 0; i < 3; ++i)
+    EXPECT_EQ(world_.contents()[Key(i)].bytes / kGigabyte, 24) << Status();
+  EXPECT_TRUE(world_.CheckHealth().healthy());
+}
+
+TEST_F(BalanceTest, ARepairStopsAtTheDiskLimitUnlessProducersAreRefused) {
+  AddBrokers(4);
+  Create("t", 4, 3, {22 * kGigabyte});
+  world_.Kill(103);
+  Settle();
+  EXPECT_EQ(copies(), 0);
+  EXPECT_THAT(world_.plan().findings.at(0).message(),
+              HasSubstr("too little space"));
+  world_.Set("min.insync.replicas", "3");
+  Settle();
+  EXPECT_THAT(Counts(), ElementsAre(4, 4, 4, 0));
+}
+
+TEST_F(BalanceTest, ARestartBesideABlockedRepairFillsNoDisk) {
+  AddBrokers(6);
+  Create("t", 6, 3, {22 * kGigabyte});
+  world_.Kill(105);
+  Settle();
+  for (int id = 100; id < 105; ++id) {
+    world_.Kill(id);
+    world_.Run(Minutes(2));
+    world_.Start(id);
+    world_.Run(Minutes(1));
+  }
+  EXPECT_EQ(copies(), 0);
+}
+
+TEST_F(BalanceTest, APlanShowsThatADecommissionDoesNotFit) {
+  AddBrokers(4);
+  Create("t", 4, 3, {25 * kGigabyte});
+  world_.Run(Minutes(1));
+  const BalancePlan plan = PlanMoves([&] {
+    BalanceInput input = world_.PlanInput();
+    input.leaving = {BrokerId(103)};
+    return input;
+  }());
+  EXPECT_EQ(plan.status.unplaced_replicas(), 3);
+  EXPECT_EQ(plan.status.unplaced_bytes(), 75 * kGigabyte);
+}
+
+TEST_F(BalanceTest, OnlyTheReplicaOfARepairLeavesASharedRack) {
+  for (const char* rack : {"a", "b", "c", "a"}) AddBrokers(1, rack);
+  Create("t", 1, 3);
+  world_.Move(Key(0), {100, 101, 102});
+  world_.Kill(101);
+  world_.Run(Hours(1));
+  ASSERT_THAT(Counts(), ElementsAre(1, 0, 1, 1));
+  world_.Start(101);
+  Settle();
+  EXPECT_THAT(Counts(), ElementsAre(1, 1, 1, 0));
+  EXPECT_TRUE(Topic().partitions[0].placement.pinned);
+}
+
+TEST_F(BalanceTest, PausedCopiesWaitAndContinue) {
+  AddBrokers(3);
+  Create("t", 4, 3);
+  world_.PauseCopies(true);
+  AddBrokers(1);
+  world_.Run(Hours(1));
+  EXPECT_THAT(Notes(), HasSubstr("is paused"));
+  world_.PauseCopies(false);
+  world_.Run(Minutes(2));
+  EXPECT_THAT(Counts(), Each(3));
+  EXPECT_EQ(copies(), 3);
+}
+
+TEST_F(BalanceTest, AFullDiskIsANoteThatNamesItsCause) {
+  AddBrokers(1);
+  Create("t", 1, 1, {10 * kGigabyte});
+  const auto notes_with = [&](int64_t other_gigabytes) {
+    world_.brokers()[100].foreign_bytes = other_gigabytes * kGigabyte;
+    world_.Run(Minutes(2));
+    EXPECT_TRUE(world_.CheckHealth().healthy());
+    return Notes();
+  };
+  EXPECT_EQ(notes_with(69), "");
+  EXPECT_THAT(notes_with(75), HasSubstr("add a broker"));
+  world_.Move(Key(0), {100});
+  EXPECT_THAT(notes_with(75), HasSubstr("barnabas partition unpin t:0"));
+  world_.Set("balance.mode", "off");
+  EXPECT_THAT(notes_with(75), HasSubstr("balance.mode=repair"));
+  EXPECT_THAT(notes_with(85), HasSubstr("other files"));
+}
+
 class FilledTargetTest : public BalanceTest {
  protected:
   void SetUp() override {
@@ -409,7 +513,7 @@ TEST_F(BalanceTest, ASnapshotKeepsPinsGoalsAndLeavingBrokers) {
   EXPECT_TRUE(read.FindBroker(BrokerId(100))->leaving);
   EXPECT_EQ(read.CountPartitionsOn(BrokerId(101)), 2);
   EXPECT_EQ(read.FindPartition(Key(0))->placement,
-            (image::Placement{1, true, 0}));
+            (image::Placement{1, true, 0, {BrokerId(100)}}));
   EXPECT_EQ(read.FindPartition(Key(1))->placement,
             (image::Placement{1, false, 3}));
 }

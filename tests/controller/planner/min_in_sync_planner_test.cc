@@ -57,7 +57,7 @@ class MinInSyncTest : public testing::Test {
   void ReportInSync(const std::vector<int32_t>& members) {
     image::PartitionState after = FirstPartition(builder_);
     SetInSync(Ids(members), Minimums()[0], after);
-    TryFinishMove(after);
+    TryFinishMove(Minimums()[0], after);
     Records records;
     AddDifference({image::TestId(1), PartitionIndex(0)},
                   FirstPartition(builder_), after, records);

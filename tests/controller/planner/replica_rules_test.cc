@@ -101,20 +101,39 @@ TEST(ReplicaRules, AReplicaThatIsBeingAddedIsNeverElectedUncleanly) {
   EXPECT_EQ(TextOf(partition), "isr 1");
 }
 
+TEST(ReplicaRules, AMoveEndsBesideALaggingReplicaUnlessProducersNeedTheOldOne) {
+  PartitionState moving = StateOf({{1, 2}, {}, 2});
+  moving.replicas = Ids({4, 2, 3, 1});
+  moving.adding = Ids({4});
+  moving.removing = Ids({1});
+  const auto ends = [&](const std::vector<int32_t>& isr, int32_t minimum) {
+    PartitionState partition = moving;
+    partition.isr = Ids(isr);
+    TryFinishMove(minimum, partition);
+    return !partition.IsMoving();
+  };
+  EXPECT_FALSE(ends({2, 1}, 1));
+  EXPECT_TRUE(ends({4, 2, 1}, 2));
+  EXPECT_FALSE(ends({4, 2, 1}, 3));
+  EXPECT_FALSE(ends({4, 2}, 3));
+  moving.elr = Ids({1});
+  EXPECT_FALSE(ends({4, 2}, 1)) << "an election may need 1";
+}
+
 TEST(ReplicaRules, AMoveEndsWhenWhatStaysIsInSyncAndLeads) {
   PartitionState partition = StateOf({{1, 2}, {}, 1});
   partition.adding = Ids({3});
   partition.removing = Ids({1});
   const PartitionState before = partition;
-  TryFinishMove(partition);
+  TryFinishMove(2, partition);
   EXPECT_EQ(partition, before) << "3 is not in sync";
   partition.isr = Ids({1, 2, 3});
-  TryFinishMove(partition);
+  TryFinishMove(2, partition);
   EXPECT_THAT(partition.replicas,
               ElementsAre(BrokerId(1), BrokerId(2), BrokerId(3)))
       << "1 leads";
   partition.leader = BrokerId(3);
-  TryFinishMove(partition);
+  TryFinishMove(2, partition);
   EXPECT_EQ(TextOf(partition), "isr 2 3, led by 3");
   EXPECT_THAT(partition.replicas, ElementsAre(BrokerId(2), BrokerId(3)));
   EXPECT_THAT(partition.adding, IsEmpty());

@@ -155,7 +155,7 @@ class FaultsTest(unittest.TestCase):
 
     def test_a_disk_has_less_space_than_its_reserve(self):
         disk = shutil.disk_usage(os.environ['TEST_TMPDIR'])
-        if disk.free > 0.89 * disk.total:
+        if disk.free > 0.89 * (disk.used + disk.free):
             print('NOT CHECKED HERE: a full disk, because this one has more '
                   'free space than the largest reserve')
             return

@@ -191,6 +191,10 @@ CASES = {
     'QueueDeadLettersBlocked': [
         ('the coordinator changes', 10, moving('dead', 1, 1)),
         ('written in time', None, {QUEUE % (1, 'dead'): '1x9 0x120'})],
+    'QueueStopped': [
+        ('the coordinator changes', 5, moving('stopped_partitions', 1, 1)),
+        ('for a moment', None,
+         {QUEUE % (1, 'stopped_partitions'): '1x4 0x120'})],
     'QueueLimitNear': [
         ('81%', 10, {'b1 barnabas_queue_unfinished_records': 1620000}),
         ('79%', None, {'b1 barnabas_queue_unfinished_records': 1580000})],

@@ -55,7 +55,7 @@ class FilesTest(unittest.TestCase):
                   *rotation.share([*programs, folder / library.name])))
 
     def test_exposure_of_the_units_is_at_most_2(self):
-        for role in (*ROLES, 'view@', 'mirror@'):
+        for role in (*ROLES, 'view@', 'mirror@', 'worker@'):
             print(run(
                 'systemd-analyze', 'security', '--offline=true',
                 '--threshold=20',

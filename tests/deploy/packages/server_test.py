@@ -67,6 +67,7 @@ class OneServerTest(unittest.TestCase):
         self.check_watchdog()
         self.run_view()
         self.run_mirror()
+        self.run_worker()
         self.crash()
         self.upgrade()
         server.shell('cp /etc/barnabas/*.yaml .')
@@ -106,6 +107,27 @@ class OneServerTest(unittest.TestCase):
         server.shell('systemctl stop source; rm -r /etc/barnabas/mirrors')
         self.assertEqual('active', server.unit('mirror@primary', 'ActiveState'))
 
+    def run_worker(self):
+        server = self.server
+        script = '/usr/local/bin/send-mail'
+        server.shell(f"""cat > {script} << 'END'
+#!/bin/sh
+trap 'exit 0' TERM
+echo "delivery $BARNABAS_JOB_DELIVERY_COUNT"
+sleep 600 & wait
+END
+chmod 755 {script}
+echo job | barnabas produce mails -q
+barnabas queue create welcome --topic mails""")
+        server.shell(code_blocks('docs/queues.md', 'With systemd')[0].replace(
+            '-j 8', '--grace 0'))
+        first = 'journalctl -u barnabas-worker@welcome | grep -c "delivery 1"'
+        server.wait_for(first)
+        # The stop neither finishes the job nor uses up its delivery.
+        server.shell('systemctl restart barnabas-worker@welcome')
+        server.wait_for(f'test $({first}) = 2')
+        server.shell('rm -r /etc/barnabas/workers')
+
     def crash(self):
         self.server.shell(f'systemctl kill --signal=KILL {UNITS}')
         eventually(lambda: self.assertNotIn('0', self.both('NRestarts')))
@@ -129,7 +151,7 @@ class OneServerTest(unittest.TestCase):
         for process in processes:
             server.shell(f'test ! -e /proc/{process}')
         self.assertEqual({'inactive'}, self.both('ActiveState'))
-        for runner in ('view@shop', 'mirror@primary'):
+        for runner in ('view@shop', 'mirror@primary', 'worker@welcome'):
             self.assertNotEqual('active', server.unit(runner, 'ActiveState'))
         server.shell('cmp broker.yaml /etc/barnabas/broker.yaml')
         data = server.shell(CHECKSUMS)

@@ -35,6 +35,7 @@ CHANGES = {
     'partition transfer-leader': 't:0 --to 100', 'produce': 'new offsets.csv',
     'queue alter': 'q --add-topic dlq.other --deliveries 3',
     'queue create': 'new --topic t', 'queue delete': 'q',
+    'queue pause': 'q', 'queue resume': 'q',
     'queue redrive': 'q', 'queue reset': 'q --to start',
     'quorum add': '2@localhost:1', 'quorum begin': '--config NODE',
     'quorum recover': '--config NODE', 'quorum remove': '1',

@@ -17,6 +17,7 @@
 #include "tools/cli/frame/outcomes.h"
 #include "tools/cli/frame/values.h"
 #include "tools/cli/output/progress.h"
+#include "tools/cli/output/units.h"
 
 namespace barnabas::cli {
 namespace {
@@ -230,7 +231,49 @@ absl::Status AwaitEmpty(Session& session, client::Admin& admin, const Ids& ids,
   return SilentExit(static_cast<int>(ExitCode::kInterrupted));
 }
 
+// Says what the replicas of the brokers `ids` would do to the other disks.
+absl::Status WarnOfFullDisks(Session& session, client::Admin& admin,
+                             const Ids& ids) {
+  v1::DescribeBalanceRequest request;
+  request.mutable_leaving_broker_ids()->Add(ids.begin(), ids.end());
+  const auto plan = admin.cluster().DescribeBalance(request);
+  // The decommission reports these errors itself.
+  if (CodeOf(plan.status()) == ErrorCode::kBrokerNotRegistered ||
+      CodeOf(plan.status()) == ErrorCode::kUnsupportedFeature)
+    return absl::OkStatus();
+  RETURN_IF_ERROR(plan.status());
+  if (plan->unplaced_replicas() > 0) {
+    session.WarnDespiteQuiet(absl::StrCat(
+        "the data does not fit: the other brokers have too little space for ",
+        Counted(plan->unplaced_replicas(), "replica"), " with ",
+        ByteText(plan->unplaced_bytes()),
+        ", so the decommission cannot finish; add a broker, or free space"));
+  }
+  if (plan->disk_percent_max() == 0) {
+    session.WarnOnce("the controller is too old to say whether the data fits");
+  } else if (plan->unplaced_replicas() == 0 && !plan->obstacles().empty() &&
+             plan->obstacles(0).goal() == v1::BALANCE_GOAL_REPLICAS) {
+    session.WarnOnce(absl::StrCat(
+        "some moves would have to wait: ", plan->obstacles(0).subject(), ": ",
+        plan->obstacles(0).message()));
+  }
+  for (const v1::BrokerBalance& broker : plan->brokers()) {
+    if (broker.planned_disk_percent() <=
+        std::max(plan->disk_percent_max(), broker.disk_percent()))
+      continue;
+    session.WarnDespiteQuiet(absl::StrCat(
+        "the moves fill the disk of broker ", broker.broker_id(), " to ",
+        broker.planned_disk_percent(), " %, which is above the limit of ",
+        plan->disk_percent_max(), " %"));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status RunDecommission(Session& session, const Ids& ids, bool move) {
+  if (move) {
+    ASSIGN_OR_RETURN(const auto planner, Connect(session));
+    RETURN_IF_ERROR(WarnOfFullDisks(session, *planner, ids));
+  }
   RETURN_IF_ERROR(session.Confirm(absl::StrCat(
       move ? "move the replicas and " : "",
       "remove the registration of broker ", absl::StrJoin(ids, ", "))));
@@ -306,8 +349,10 @@ Command BrokerDecommission() {
                             "code 7 after --timeout.",
                     .set = SetSwitch(move.get())}};
   command.details =
-      "With --move, stop the broker when this command has ended. The cluster\n"
-      "then removes it. Until then, `barnabas broker undrain ID` keeps it.\n"
+      "With --move, the command first warns if the data does not fit on the\n"
+      "other brokers; --dry-run shows this too. Stop the broker when the\n"
+      "command has ended. The cluster then removes it. Until then,\n"
+      "`barnabas broker undrain ID` keeps it.\n"
       "Without --move, it must have stopped and have no replicas.\n"
       "Its id can be registered again.";
   return command;

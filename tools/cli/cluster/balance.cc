@@ -3,10 +3,12 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/cluster/commands.h"
 #include "tools/cli/frame/connect.h"
@@ -20,6 +22,8 @@ namespace {
 using Balance = v1::DescribeBalanceResponse;
 
 constexpr absl::Duration kBalancePoll = absl::Seconds(1);
+// After the last move, a full disk and its replicas need a moment to recover.
+constexpr int kRecoveryPolls = 15;
 constexpr int kShownMovesMax = 20;
 
 // `name` is empty for a value that only a newer server knows.
@@ -132,6 +136,20 @@ bool IsAtRest(const Balance& balance) {
          (balance.moves().empty() || !balance.moves(0).running());
 }
 
+// Returns the findings of health that say that producers are refused.
+absl::StatusOr<std::vector<v1::HealthFinding>> FindRefusals(
+    client::Admin& admin) {
+  ASSIGN_OR_RETURN(const auto health, admin.cluster().CheckHealth({}));
+  std::vector<v1::HealthFinding> refusals;
+  for (const v1::HealthFinding& finding : health.findings()) {
+    if (finding.kind() == v1::HEALTH_KIND_DISK_FULL ||
+        finding.kind() == v1::HEALTH_KIND_UNDER_MIN_ISR ||
+        finding.kind() == v1::HEALTH_KIND_PARTITION_UNAVAILABLE)
+      refusals.push_back(finding);
+  }
+  return refusals;
+}
+
 absl::Status RunBalance(Session& session, bool wait) {
   const absl::Duration until =
       session.clock().Monotonic() +
@@ -139,19 +157,36 @@ absl::Status RunBalance(Session& session, bool wait) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
   ASSIGN_OR_RETURN(Balance balance, admin->cluster().DescribeBalance({}));
-  // It looks twice, because a broker that has just started has not reported
-  // yet.
-  for (int resting = IsAtRest(balance) ? 1 : 0;
-       wait && resting < 2 && session.clock().Monotonic() < until;) {
+  if (!wait) return ShowBalance(session, balance);
+  std::vector<v1::HealthFinding> refusals;
+  for (int resting = 0;;) {
+    resting = IsAtRest(balance) ? resting + 1 : 0;
+    refusals.clear();
+    if (resting > 0) {
+      ASSIGN_OR_RETURN(refusals, FindRefusals(*admin));
+    }
+    // It looks twice, because a broker that has just started has not reported
+    // yet.
+    if (resting >= (refusals.empty() ? 2 : kRecoveryPolls) ||
+        session.clock().Monotonic() >= until)
+      break;
     if (session.interrupt().WaitFor(kBalancePoll))
       return SilentExit(static_cast<int>(ExitCode::kInterrupted));
     ASSIGN_OR_RETURN(balance, admin->cluster().DescribeBalance({}));
-    resting = IsAtRest(balance) ? resting + 1 : 0;
   }
   RETURN_IF_ERROR(ShowBalance(session, balance));
+  if (!refusals.empty()) {
+    return WithExitCode(
+        MakeError(
+            ErrorCode::kNotEnoughReplicas,
+            absl::StrCat("no move is left, but producers are refused: ",
+                         refusals[0].subject(), ": ", refusals[0].message()),
+            "barnabas cluster health"),
+        static_cast<int>(ExitCode::kConditionNotMet));
+  }
   const bool repaired = !balance.goals().empty() &&
                         balance.goals(0).state() == v1::BALANCE_STATE_MET;
-  return !wait || (IsAtRest(balance) && repaired)
+  return IsAtRest(balance) && repaired
              ? absl::OkStatus()
              : SilentExit(static_cast<int>(ExitCode::kConditionNotMet));
 }
@@ -170,7 +205,8 @@ Command ClusterBalance() {
   command.flags = {
       {.names = "--wait",
        .help = "Wait until no move is running or waiting. The exit code is 7 "
-               "after --timeout, or if a repair is blocked or turned off.",
+               "after --timeout, if a repair is blocked or turned off, or if "
+               "producers are refused.",
        .set = SetSwitch(wait.get())}};
   command.run = [wait](Session& session) { return RunBalance(session, *wait); };
   return command;

@@ -36,6 +36,7 @@ constexpr const char* kPageMethods[] = {"ClusterAdmin/CheckHealth",
                                         "Groups/RemoveMember",
                                         "Groups/ResetOffsets",
                                         "Mirrors/DescribeMirrors",
+                                        "Queues/CreateQueue",
                                         "Queues/DescribeQueue",
                                         "Queues/ListQueues",
                                         "Queues/Requeue",
@@ -159,6 +160,11 @@ absl::Status RedriveLetters(const ApiCall& call) {
   options.dry_run = call.Field("dryRun") == "true";
   options.republish = call.Field("republish") == "true";
   options.skip = call.Field("skip") == "true";
+  options.room_timeout = kRedriveTimeMax;
+  std::string wait;
+  options.on_wait = [&wait](const std::string& text) {
+    if (wait.empty()) wait = text;
+  };
   options.cancelled = [&] {
     if (clock.Monotonic() < progress_at) return false;
     progress_at = clock.Monotonic() + absl::Seconds(1);
@@ -175,6 +181,7 @@ absl::Status RedriveLetters(const ApiCall& call) {
            Tree::Text(absl::StrCat(result.already_unfinished)))
       .Add("republished", Tree::Text(absl::StrCat(result.republished)))
       .Add("skipped", Tree::Text(absl::StrCat(result.skipped)))
+      .Add("wait", Tree::Text(wait))
       .Add("timedOut", Tree::Bool(result.cancelled))
       .Add("done", Tree::Bool(true));
   return call.reply.Write(

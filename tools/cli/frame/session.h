@@ -52,6 +52,10 @@ struct Dialing {
   // Waits until brokers have a metadata version (broker_wait.h). May be empty.
   std::function<absl::Status(const client::ClientOptions&, int64_t)>
       await_brokers;
+  // Says what queues lose with these topics (unfinished_jobs.h). May be empty.
+  std::function<std::vector<std::string>(const client::ClientOptions&,
+                                         const std::vector<std::string>&)>
+      deletion_warnings;
 };
 
 struct CommandEnvironment {

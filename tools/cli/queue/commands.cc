@@ -60,6 +60,17 @@ absl::StatusOr<std::unique_ptr<client::QueueAdmin>> ConnectQueues(
   return std::make_unique<client::QueueAdmin>(options);
 }
 
+absl::StatusOr<v1::DescribeQueueResponse> LookUpQueue(
+    client::QueueAdmin& queues, const std::string& queue) {
+  v1::DescribeQueueRequest request;
+  request.set_queue(queue);
+  return queues.DescribeQueue(request);
+}
+
+std::string RetryText(const v1::Retries& retries) {
+  return absl::FormatDuration(absl::Milliseconds(retries.duration_ms()));
+}
+
 Command QueueCommands() {
   Command queue{.name = "queue",
                 .aliases = {"queues"},
@@ -72,10 +83,11 @@ Command QueueCommands() {
       "  barnabas queue work emails -j 8 -- ./send-mail\n"
       "  barnabas queue dead emails\n"
       "  barnabas queue redrive emails";
-  queue.children = {QueueCreate(), QueueList(),  QueueDescribe(),
-                    QueueAlter(),  QueueWork(),  QueueReceive(),
-                    QueueSettle(), QueueDead(),  QueueRedrive(),
-                    QueueReset(),  QueueDelete()};
+  queue.children = {QueueCreate(), QueueList(),   QueueDescribe(),
+                    QueueAlter(),  QueueWork(),   QueueReceive(),
+                    QueueSettle(), QueueDead(),   QueueRedrive(),
+                    QueuePause(),  QueueResume(), QueueReset(),
+                    QueueDelete()};
   // Other systems have these names. The help does not list them.
   queue.children.push_back(
       {.name = "purge", .refused = "barnabas queue reset QUEUE --to end"});

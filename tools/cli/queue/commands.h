@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "barnabas/v1/queues.pb.h"
 #include "tools/cli/frame/command.h"
 
 namespace barnabas::client {
@@ -24,6 +25,8 @@ Command QueueCommands();
 
 Command QueueCreate();
 Command QueueAlter();
+Command QueuePause();
+Command QueueResume();
 Command QueueReset();
 Command QueueDelete();
 Command QueueList();
@@ -47,6 +50,11 @@ absl::Status WithReadRightHint(const absl::Status& status);
 
 absl::StatusOr<std::unique_ptr<client::QueueAdmin>> ConnectQueues(
     const Session& session);
+absl::StatusOr<v1::DescribeQueueResponse> LookUpQueue(
+    client::QueueAdmin& queues, const std::string& queue);
+
+// How long a failing record is retried, such as "1h7m3s".
+std::string RetryText(const v1::Retries& retries);
 
 }  // namespace barnabas::cli
 

@@ -30,7 +30,7 @@ struct DeadLetter {
   int32_t partition = 0;
   int64_t offset = 0;
 
-  // "rejected", "released", "expired" or "corrupt".
+  // "rejected", "released", "expired", "corrupt" or "removed".
   std::string_view cause;
   // The reason that the worker gave.
   std::string_view message;

@@ -38,6 +38,8 @@ namespace {
 // descriptors for processes, and so cannot report the end of the command.
 constexpr int kJobCheckMs = 50;
 constexpr int kJobCheckWithoutDescriptorMs = 2;
+// Shorter commands do not pay for a look at their signal handlers.
+constexpr absl::Duration kFirstLook = absl::Milliseconds(20);
 // A child of the command may write forever. A pipe holds at most 1 MiB.
 constexpr int kReadsAfterExitMax = 64;
 
@@ -160,11 +162,18 @@ class RunningJob {
           << "only this thread waits for the command";
       if (end.si_pid != 0) break;
       EnforceLimits();
+      LookForHandler();
       std::array<pollfd, 2> events = {
           {{errors_.number(), POLLIN, 0}, {process.number(), POLLIN, 0}}};
       poll(events.data(), events.size(),
            process.number() >= 0 ? kJobCheckMs : kJobCheckWithoutDescriptorMs);
       TryCopyErrors();
+    }
+    if (!terminated_.has_value() && MayBeInterrupted(end)) {
+      // A job that may have succeeded must not become a dead letter.
+      terminated_ = end.si_code == CLD_EXITED && end.si_status == 0
+                        ? client::Settlement::Return()
+                        : command_.stopped;
     }
     if (terminated_.has_value()) kill(-pid_, SIGKILL);
     waitpid(pid_, nullptr, 0);
@@ -192,6 +201,27 @@ class RunningJob {
     return true;
   }
 
+  // Some programs, such as Python, remove their handlers before they exit.
+  void LookForHandler() {
+    const absl::Duration now = clock_.Monotonic();
+    if (handles_signal_ || now < look_at_) return;
+    handles_signal_ = HandlesTermination(pid_).value_or(false);
+    look_at_ =
+        now + std::clamp((now - began_) / 4, kFirstLook, absl::Seconds(1));
+  }
+
+  bool MayBeInterrupted(const siginfo_t& end) const {
+    const SignalReach reach = command_.find_reach == nullptr
+                                  ? SignalReach::kNobody
+                                  : command_.find_reach();
+    if (reach == SignalReach::kNobody) return false;
+    if (end.si_code != CLD_EXITED) return end.si_status == SIGTERM;
+    if (end.si_status == kRejectExitCode) return false;
+    // A command without a handler would usually have died of the signal.
+    return reach == SignalReach::kAllProcesses || handles_signal_ ||
+           HandlesTermination(pid_).value_or(true);
+  }
+
   void EnforceLimits() {
     const absl::Duration now = clock_.Monotonic();
     if (terminated_.has_value()) {
@@ -204,9 +234,7 @@ class RunningJob {
                                      absl::FormatDuration(command_.time_limit),
                                      " has passed"));
     } else if (command_.cancelled != nullptr && *command_.cancelled) {
-      // The record is not at fault, so another worker gets it at once.
-      terminated_ = client::Settlement::Release(absl::ZeroDuration(),
-                                                "the worker was stopped");
+      terminated_ = command_.stopped;
     } else {
       return;
     }
@@ -237,6 +265,9 @@ class RunningJob {
   // The result, once the command has got SIGTERM.
   std::optional<client::Settlement> terminated_;
   absl::Duration kill_at_;
+  // Whether the command has had a handler for SIGTERM, and when to look again.
+  bool handles_signal_ = false;
+  absl::Duration look_at_ = began_ + kFirstLook;
 };
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +19,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "client/queue/queue_job.h"
+#include "tools/cli/queue/stop_signal.h"
 
 namespace barnabas::cli {
 
@@ -32,6 +34,12 @@ struct JobCommand {
   absl::Duration kill_delay = absl::Seconds(5);
   // Ends the command when it becomes true. May be null.
   const std::atomic<bool>* cancelled = nullptr;
+  // As StopSignal::FindReach. May be empty.
+  std::function<SignalReach()> find_reach = nullptr;
+  // The result of a command that the stop of the worker has ended. The record
+  // is not at fault, so another worker gets it at once.
+  client::Settlement stopped = client::Settlement::Release(
+      absl::ZeroDuration(), "the worker was stopped");
   // Gets a copy of the command's standard error.
   int error_output = STDERR_FILENO;
 };

@@ -34,15 +34,23 @@ struct QueueSections {
   int64_t records = 0;
 };
 
+std::string StateOf(const v1::QueueSummary& queue) {
+  return queue.paused() ? "PAUSED" : "ACTIVE";
+}
+
 absl::Status ListQueues(Session& session) {
   ASSIGN_OR_RETURN(const auto queues, ConnectQueues(session));
   ASSIGN_OR_RETURN(const auto all, queues->ListAllQueues());
-  Table table{{{"QUEUE"}, {"TOPICS"}, {"DEAD-LETTER-TOPIC"}, {"MEMBERS", true}},
+  Table table{{{"QUEUE"},
+               {"TOPICS"},
+               {"DEAD-LETTER-TOPIC"},
+               {"MEMBERS", true},
+               {"STATE"}},
               {}};
   for (const v1::QueueSummary& one : all.queues()) {
     table.rows.push_back({one.name(), absl::StrJoin(one.topics(), ","),
-                          one.dead_letter_topic(),
-                          absl::StrCat(one.members())});
+                          one.dead_letter_topic(), absl::StrCat(one.members()),
+                          StateOf(one)});
   }
   RETURN_IF_ERROR(
       session.Print({TreeOf(all), "queues", {{"", std::move(table)}}}));
@@ -69,11 +77,15 @@ Table QueueSummaryTable(const v1::DescribeQueueResponse& queue) {
        {"DELAYED", true},
        {"ACCEPTED", true},
        {"DEAD-LETTERS", true},
-       {"DEAD-LETTER-TOPIC"}},
+       {"DEAD-LETTER-TOPIC"},
+       {"RETRY-FOR", true},
+       {"STATE"}},
       {{queue.queue().name(), absl::StrJoin(queue.queue().topics(), ","),
         total(&Progress::backlog), total(&Progress::leased),
         total(&Progress::delayed), total(&Progress::accepted),
-        total(&Progress::dead_letters), queue.queue().dead_letter_topic()}}};
+        total(&Progress::dead_letters), queue.queue().dead_letter_topic(),
+        queue.queue().has_retries() ? RetryText(queue.queue().retries()) : "?",
+        StateOf(queue.queue())}}};
 }
 
 Table ProgressTable(const v1::DescribeQueueResponse& queue, absl::Time now) {
@@ -199,6 +211,12 @@ absl::Status DescribeQueue(Session& session, const QueueSections& flags) {
     session.WarnOnce(
         "the numbers leave out topics of the queue on which you lack DESCRIBE");
   }
+  for (const std::string& topic : queue.queue().member_topics()) {
+    session.PrintLine(absl::StrCat("only Kafka's share consumers read topic ",
+                                   topic,
+                                   "; `queue alter --add-topic` gives "
+                                   "it to all workers"));
+  }
   if (all) return absl::OkStatus();
   // Scripts expect only the selected tables.
   for (const auto& row : obstacles.rows)
@@ -230,6 +248,7 @@ Command QueueDescribe() {
       "  DELAYED        released records that wait for their retry\n"
       "  DEAD           records whose dead letter is not written yet\n"
       "  DEAD-LETTERS   all records that the queue has stopped retrying\n"
+      "  RETRY-FOR      how long a record that always fails is retried\n"
       "  REMOVED        records that retention deleted before they finished\n"
       "  OLDEST         the age of the first record that is not finished\n"
       "Example: barnabas queue describe emails --records 20 --watch";

@@ -36,6 +36,8 @@ constexpr size_t kContentCellBytesMax = 60;
 // `queue dead` holds its result in memory.
 constexpr int64_t kListedLettersMax = 100'000;
 constexpr int64_t kListedLetterBytesMax = 256 * kMiB;
+// How long a redrive waits for the next finished record without --timeout.
+constexpr absl::Duration kRoomTimeout = absl::Minutes(1);
 
 struct RecordContent {
   std::optional<std::string> key;
@@ -263,8 +265,12 @@ bool TryListChunk(const Session& session, const std::string& queue,
       continue;
     }
     const std::optional<DeadLetter>& letter = *parsed;
-    if (letter.has_value() && !listing->TryAdd(chunk.partition, *letter))
-      return false;
+    if (!letter.has_value()) continue;
+    if (!listing->TryAdd(chunk.partition, *letter)) return false;
+    if (letter->omitted.has_value() && letter->cause != "removed") {
+      session.WarnOnce(
+          "some dead letters have no copy of their record; -o wide says why");
+    }
   }
   return true;
 }
@@ -320,6 +326,8 @@ absl::Status RedriveQueue(Session& session, RedriveOptions options) {
   options.on_removed = [&session](const std::string& warning) {
     session.WarnDespiteQuiet(warning);
   };
+  options.on_wait = options.on_removed;
+  options.room_timeout = session.flags().timeout.value_or(kRoomTimeout);
   options.cancelled = [&session] { return session.interrupt().Raised(); };
   session.interrupt().Arm();
   ASSIGN_OR_RETURN(const RedriveResult result, Redrive(client, options));
@@ -334,7 +342,8 @@ absl::Status RedriveQueue(Session& session, RedriveOptions options) {
   RETURN_IF_ERROR(session.Print(
       {std::move(tree), "", {{"", RedriveTable(options.queue, result)}}}));
   if (session.dry_run()) session.PrintLine("dry run: nothing was changed");
-  RETURN_IF_ERROR(result.stopped);
+  if (!result.cancelled || CodeOf(result.stopped) != ErrorCode::kOverloaded)
+    RETURN_IF_ERROR(result.stopped);
   if (!result.cancelled) return absl::OkStatus();
   session.PrintLine("interrupted; the next redrive continues here");
   return SilentExit(128 + session.interrupt().signal());
@@ -453,6 +462,8 @@ Command QueueRedrive() {
       "The group QUEUE.redrive stores the progress, so the next redrive\n"
       "continues where this one ended. By default, a redrive stops at a dead\n"
       "letter whose original record is no longer in its topic.\n"
+      "At the limit of unfinished records, it waits for the workers. It gives\n"
+      "up if they make no room for a minute, or for --timeout.\n"
       "Example: barnabas queue redrive emails --dry-run";
   command.flags = {
       {.names = "--republish",

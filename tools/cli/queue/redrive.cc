@@ -17,6 +17,7 @@
 #include "absl/types/span.h"
 #include "client/admin/admin.h"
 #include "client/admin/group_admin.h"
+#include "client/admin/node_caller.h"
 #include "client/admin/queue_admin.h"
 #include "client/admin/security_admin.h"
 #include "client/producer/producer.h"
@@ -26,6 +27,7 @@
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/queue/dead_letters.h"
+#include "tools/cli/queue/letter_copies.h"
 #include "tools/cli/records/range_reader.h"
 
 namespace barnabas::cli {
@@ -36,6 +38,7 @@ constexpr size_t kLettersPerStep = 1000;
 // A dry run recognizes repeated letters among this many records.
 constexpr size_t kPlannedRecordsMax = 1'000'000;
 constexpr absl::Duration kLetterPollTime = absl::Milliseconds(200);
+constexpr absl::Duration kRoomPause = absl::Milliseconds(200);
 constexpr char kSkipHint[] =
     "to skip such dead letters: barnabas queue redrive QUEUE --skip";
 
@@ -49,7 +52,8 @@ class RedriveRun {
         source_(std::move(source)),
         admin_(std::move(admin)),
         groups_(std::move(groups)),
-        queues_(client_) {}
+        queues_(client_),
+        copies_(client_, options_.queue, &source_) {}
 
   RedriveResult Run() {
     result_.dead_letter_topic = source_.topic;
@@ -212,15 +216,18 @@ class RedriveRun {
     return PlanWithoutRecord(letter);
   }
 
-  absl::StatusOr<Step> PlanWithoutRecord(const DeadLetter& letter) const {
+  absl::StatusOr<Step> PlanWithoutRecord(const DeadLetter& letter) {
     const std::string gone = absl::StrCat(
         PartitionLabel({std::string(letter.topic), letter.partition}),
         " no longer has the record ", letter.offset);
     if (letter.omitted.has_value()) {
-      return SkipOrStop(
-          absl::StrCat(gone, ", and the dead letter has no copy (",
-                       std::string(*letter.omitted), ")"),
-          kSkipHint);
+      ASSIGN_OR_RETURN(const bool has_copy, copies_.Has(letter));
+      if (!has_copy) {
+        return SkipOrStop(
+            absl::StrCat(gone, ", and the dead letter has no copy (",
+                         std::string(*letter.omitted), ")"),
+            kSkipHint);
+      }
     }
     if (options_.republish) return Step{Step::Kind::kRepublish, letter};
     return SkipOrStop(gone,
@@ -284,6 +291,14 @@ class RedriveRun {
         step.status = absl::OkStatus();
         return i;
       }
+      if (reply.ok() && CodeOf(step.status) == ErrorCode::kOverloaded) {
+        NoteWait(first);
+        step.status = options_.dry_run ? absl::OkStatus() : AwaitRoom(step);
+        if (!options_.dry_run) return i;
+        // The broker does not check the records after the first refusal.
+        result_.requeued += request.offsets_size() - i;
+        break;
+      }
       if (CodeOf(step.status) == ErrorCode::kCorruptRecord) {
         step.status = WithHint(step.status, kSkipHint);
         if (options_.skip) step.kind = Step::Kind::kSkip;
@@ -294,11 +309,42 @@ class RedriveRun {
           options_.dry_run &&
           !planned_.emplace(first.topic, first.partition, step.letter.offset)
                .second;
-      ++(reply->results(i).already_unfinished() || repeats
-             ? result_.already_unfinished
-             : result_.requeued);
+      waited_ = absl::ZeroDuration();
+      if (reply->results(i).already_unfinished() || repeats) {
+        ++result_.already_unfinished;
+        continue;
+      }
+      if (options_.dry_run && reply->has_room() &&
+          ++planned_counts_[OriginOf(first)] > reply->room())
+        NoteWait(first);
+      ++result_.requeued;
     }
     return request.offsets_size();
+  }
+
+  static client::ConsumerPartition OriginOf(const DeadLetter& letter) {
+    return {std::string(letter.topic), letter.partition};
+  }
+
+  void NoteWait(const DeadLetter& letter) {
+    if (!awaited_.insert(OriginOf(letter)).second || !options_.on_wait) return;
+    options_.on_wait(absl::StrCat(
+        "after ", result_.requeued, " records, the redrive ",
+        options_.dry_run ? "will wait" : "waits",
+        " until workers finish records of ", PartitionLabel(OriginOf(letter)),
+        ", which has too many unfinished ones"));
+  }
+
+  // Returns OK if the step should be tried again.
+  absl::Status AwaitRoom(const Step& step) {
+    if (IsCancelled() || waited_ >= options_.room_timeout) {
+      return WithHint(step.status,
+                      "start workers, and repeat the redrive, which continues "
+                      "here; --timeout sets how long it waits");
+    }
+    client::NodeCaller::Pause(kRoomPause);
+    waited_ += kRoomPause;
+    return absl::OkStatus();
   }
 
   void Republish(Step* step) {
@@ -338,7 +384,10 @@ class RedriveRun {
            !RecordErrorsOf(status).empty();
   }
 
-  absl::Status SendCopy(const DeadLetter& letter) {
+  absl::Status SendCopy(DeadLetter letter) {
+    if (letter.omitted.has_value()) {
+      ASSIGN_OR_RETURN(letter, copies_.Read(letter));
+    }
     if (producer_ == nullptr) {
       client::ProducerOptions options;
       options.client = client_;
@@ -374,6 +423,7 @@ class RedriveRun {
   const std::unique_ptr<client::Admin> admin_;
   const std::unique_ptr<client::GroupAdmin> groups_;
   client::QueueAdmin queues_;
+  LetterCopies copies_;
   // Null until the first copy is republished.
   std::unique_ptr<client::Producer> producer_;
 
@@ -382,6 +432,11 @@ class RedriveRun {
   std::set<std::string> writable_;
   // The records that a dry run has counted, by topic, partition and offset.
   std::set<std::tuple<std::string, int32_t, int64_t>> planned_;
+  // How many of them are in each partition.
+  std::map<client::ConsumerPartition, int64_t> planned_counts_;
+  std::set<client::ConsumerPartition> awaited_;
+  // The time that the present record has waited for room.
+  absl::Duration waited_;
   RedriveResult result_;
 };
 

@@ -18,6 +18,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "client/client_options.h"
 
 namespace barnabas::cli {
@@ -37,6 +38,12 @@ struct RedriveOptions {
   // Gets a warning about letters that were removed before a redrive. The next
   // redrive does not repeat it. May be empty.
   std::function<void(const std::string&)> on_removed = nullptr;
+  // How long to wait for workers while a partition has no room for a further
+  // unfinished record.
+  absl::Duration room_timeout = absl::ZeroDuration();
+  // Gets one text for each partition at which the redrive waits, or would wait
+  // without a dry run. May be empty.
+  std::function<void(const std::string&)> on_wait = nullptr;
   // Ends the redrive early if it returns true. May be empty.
   std::function<bool()> cancelled = nullptr;
 };

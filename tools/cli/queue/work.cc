@@ -29,6 +29,7 @@
 #include "tools/cli/queue/commands.h"
 #include "tools/cli/queue/job_process.h"
 #include "tools/cli/queue/job_variables.h"
+#include "tools/cli/queue/stop_signal.h"
 #include "tools/cli/records/range_reader.h"
 
 namespace barnabas::cli {
@@ -49,6 +50,7 @@ struct WorkFlags {
   int64_t jobs = 1;
   bool until_empty = false;
   bool no_isolation = false;
+  bool returns_on_stop = false;
   std::optional<absl::Duration> lease;
   absl::Duration time_limit = absl::InfiniteDuration();
   absl::Duration grace = absl::Seconds(20);
@@ -69,14 +71,17 @@ std::string RecordLabel(const client::QueueJob& job) {
 class WorkRun {
  public:
   WorkRun(Session* session, const WorkFlags* flags,
-          const client::ClientOptions& client)
+          const client::ClientOptions& client, StopSignal* stop)
       : session_(*session),
         flags_(*flags),
         client_(client),
+        stop_(*stop),
         command_{.words = flags_.command,
                  .time_limit = flags_.time_limit,
-                 .cancelled = &cancelled_},
+                 .cancelled = &cancelled_,
+                 .find_reach = [stop] { return stop->FindReach(); }},
         queues_(client) {
+    if (flags_.returns_on_stop) command_.stopped = client::Settlement::Return();
     for (char** each = environ; *each != nullptr; ++each)
       inherited_.emplace_back(*each);
   }
@@ -89,6 +94,8 @@ class WorkRun {
           "this worker leaves out topics of the queue that you may not "
           "describe; it needs READ on them");
     }
+    if (queue.queue().paused())
+      session_.PrintLine("the queue is paused; `queue resume` ends that");
     session_.interrupt().Arm();
     session_.interrupt().ArmForHangup();
     ASSIGN_OR_RETURN(auto worker,
@@ -156,7 +163,14 @@ class WorkRun {
       Fail(result.status());
       return client::Settlement::Return();
     }
+    // WatchSignals may not have run yet, and no further job must begin.
+    if (session_.interrupt().Raised()) Fail(absl::OkStatus());
     if (result->action == v1::SETTLE_ACTION_ACCEPT) return *result;
+    if (result->action == v1::SETTLE_ACTION_RETURN) {
+      session_.PrintLine(Visible(absl::StrCat("returned ", RecordLabel(job),
+                                              ": the worker was stopped")));
+      return *result;
+    }
     const bool released = result->action == v1::SETTLE_ACTION_RELEASE;
     // The command has failed because of this worker, not because of its record.
     if (released && !CheckOutput()) return client::Settlement::Return();
@@ -189,6 +203,7 @@ class WorkRun {
     while (!session_.interrupt().WaitFor(kWorkCheckInterval)) {
       if (ended_.HasBeenNotified()) return;
     }
+    stop_.NoteArrival();
     worker.RequestStop();
     if (!worker.facts().idle) {
       session_.PrintLine(absl::StrCat("stopping; running commands get ",
@@ -206,13 +221,20 @@ class WorkRun {
   }
 
   bool IsQueueFinished() {
-    const auto queue = Describe();
+    auto queue = Describe();
     if (client::IsTemporaryQueueError(queue.status())) {
       Warn(queue.status());
     } else if (!queue.ok()) {
       Fail(queue.status());
     }
     if (!queue.ok()) return false;
+    auto& partitions = *queue->mutable_partitions();
+    for (const std::string& topic : queue->queue().member_topics()) {
+      partitions.erase(
+          std::remove_if(partitions.begin(), partitions.end(),
+                         [&](const auto& one) { return one.topic() == topic; }),
+          partitions.end());
+    }
     const bool finished = std::all_of(
         queue->partitions().begin(), queue->partitions().end(),
         [](const v1::QueueProgress& one) {
@@ -255,8 +277,9 @@ class WorkRun {
   Session& session_;
   const WorkFlags& flags_;
   const client::ClientOptions client_;
+  StopSignal& stop_;
   std::atomic<bool> cancelled_ = false;
-  const JobCommand command_;
+  JobCommand command_;
   std::vector<std::string> inherited_;
 
   client::QueueAdmin queues_;
@@ -296,7 +319,8 @@ absl::Status Work(Session& session, const WorkFlags& flags) {
   if (flags.until_empty) RETURN_IF_ERROR(AddAllBrokers(session, &client));
   // If the parent has disabled this signal, exit codes would be discarded.
   std::signal(SIGCHLD, SIG_DFL);
-  return WorkRun(&session, &flags, client).Run();
+  ASSIGN_OR_RETURN(const auto stop, StopSignal::Create(&session.interrupt()));
+  return WorkRun(&session, &flags, client, stop.get()).Run();
 }
 
 }  // namespace
@@ -343,13 +367,18 @@ Command QueueWork() {
        .help = "How long running commands may continue after SIGINT or "
                "SIGTERM; default 20s.",
        .set = SetDuration(&flags->grace)},
+      {.names = "--return-on-stop",
+       .help = "Do not count the delivery of a record whose command the stop "
+               "of this worker has ended.",
+       .set = SetSwitch(&flags->returns_on_stop)},
       {.names = "--lease",
        .value = "TIME",
        .help = "How soon records are delivered again if this worker crashes; "
                "default: the queue's lease.",
        .set = SetQueueTime(&flags->lease, client::kQueueLeaseMin)},
       {.names = "--no-isolation",
-       .help = "Let other jobs run during a record's last attempt.",
+       .help = "Let other jobs run during a record's last attempt. Use it for "
+               "long jobs.",
        .set = SetSwitch(&flags->no_isolation)},
       {.names = "--name",
        .value = "TEXT",

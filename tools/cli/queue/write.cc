@@ -1,4 +1,4 @@
-// `queue create`, `alter`, `reset` and `delete`.
+// `queue create`, `alter`, `pause` and `resume`.
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -20,13 +19,13 @@
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
-#include "tools/cli/formats/offset_spec.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/outcomes.h"
 #include "tools/cli/frame/values.h"
 #include "tools/cli/queue/commands.h"
 #include "tools/cli/queue/dead_letters.h"
+#include "tools/cli/queue/unfinished_jobs.h"
 #include "tools/cli/records/range_reader.h"
 
 namespace barnabas::cli {
@@ -36,14 +35,16 @@ constexpr char kDeadLetterKey[] = "errors.deadletterqueue.topic.name";
 constexpr char kCopyKey[] = "errors.deadletterqueue.copy.record.enable";
 constexpr char kBackoffKey[] = "queue.backoff.min.ms";
 constexpr char kBackoffMaxKey[] = "queue.backoff.max.ms";
-constexpr char kResetTargets[] = "--to start, end, N, @TIME or -1h";
+constexpr char kDeliveriesKey[] = "share.delivery.count.limit";
 
 // The flags of `create` and `alter`.
 struct Definition {
   std::string queue;
-  std::vector<std::string> topics;
+  std::vector<std::string> topics = {};
+  std::vector<std::string> removed_topics = {};
   // A key without a value is reset to its default.
-  std::map<std::string, std::optional<std::string>> settings;
+  std::map<std::string, std::optional<std::string>> settings = {};
+  std::optional<absl::Duration> retry_time = std::nullopt;
 
   absl::Status Set(const std::string& key,
                    const std::optional<std::string>& value) {
@@ -86,7 +87,12 @@ void AddSettingFlags(Definition* flags, std::vector<Flag>* table) {
        .value = "N",
        .help = "How many times a record is delivered before it becomes a dead "
                "letter. The default for a new queue is 5.",
-       .set = text("share.delivery.count.limit")},
+       .set = text(kDeliveriesKey)},
+      {.names = "--retry-for",
+       .value = "TIME",
+       .help = "Choose --deliveries so that a failing record is retried for at "
+               "least this time.",
+       .set = SetDuration(&flags->retry_time)},
       {.names = "--lease",
        .value = "TIME",
        .help = "How long a worker may hold a record without acknowledging it "
@@ -125,13 +131,6 @@ void AddSettingFlags(Definition* flags, std::vector<Flag>* table) {
   table->insert(table->end(), added.begin(), added.end());
 }
 
-absl::StatusOr<v1::DescribeQueueResponse> LookUpQueue(
-    client::QueueAdmin& queues, const std::string& queue) {
-  v1::DescribeQueueRequest request;
-  request.set_queue(queue);
-  return queues.DescribeQueue(request);
-}
-
 v1::CreateQueueRequest CreationOf(const Definition& flags) {
   v1::CreateQueueRequest request;
   request.set_queue(flags.queue);
@@ -140,6 +139,58 @@ v1::CreateQueueRequest CreationOf(const Definition& flags) {
     if (value.has_value()) (*request.mutable_settings())[key] = *value;
   }
   return request;
+}
+
+// The topics that the workers of a queue read.
+std::vector<std::string> WorkerTopicsOf(const v1::QueueSummary& queue) {
+  std::vector<std::string> topics(queue.topics().begin(), queue.topics().end());
+  for (const std::string& topic : queue.member_topics())
+    std::erase(topics, topic);
+  return topics;
+}
+
+void PrintWarnings(const Session& session,
+                   const v1::CreateQueueResponse& reply) {
+  for (const std::string& warning : reply.warnings())
+    session.WarnDespiteQuiet(warning);
+}
+
+// Turns --retry-for into a number of deliveries. Only the broker knows the
+// back-off that the queue will have. `topics` are those that it has now.
+absl::Status ChooseDeliveries(const Session& session,
+                              client::QueueAdmin& queues,
+                              const std::vector<std::string>& topics,
+                              Definition* flags) {
+  if (!flags->retry_time.has_value()) return absl::OkStatus();
+  const auto resets = [flags](const char* key) {
+    return flags->settings.contains(key) && !flags->settings[key].has_value();
+  };
+  if (flags->settings.contains(kDeliveriesKey))
+    return UsageError("--retry-for chooses --deliveries", "omit one of them");
+  if (resets(kBackoffKey) || resets(kBackoffMaxKey))
+    return UsageError("--retry-for depends on the back-off",
+                      "reset the back-off with a command of its own");
+  v1::CreateQueueRequest request = CreationOf(*flags);
+  request.mutable_topics()->Add(topics.begin(), topics.end());
+  request.set_dry_run(true);
+  request.set_retry_ms(absl::ToInt64Milliseconds(*flags->retry_time));
+  ASSIGN_OR_RETURN(const auto planned, queues.CreateQueue(request));
+  if (!planned.has_retries()) {
+    return MakeError(ErrorCode::kUnsupportedFeature,
+                     "the broker is too old for --retry-for",
+                     "upgrade it, or use --deliveries");
+  }
+  PrintWarnings(session, planned);
+  return flags->Set(kDeliveriesKey,
+                    absl::StrCat(planned.retries().deliveries()));
+}
+
+// Returns the end of a message, which is empty if the broker is too old.
+std::string RetryClause(const v1::Retries& retries) {
+  if (retries.deliveries() == 0) return "";
+  if (retries.deliveries() == 1) return "; a failing job is not retried";
+  return absl::StrCat("; a failing job is retried for ", RetryText(retries),
+                      " (", retries.deliveries(), " deliveries)");
 }
 
 absl::Status AlterSettings(Session& session, const Definition& flags,
@@ -174,7 +225,7 @@ absl::Status PrintQueueOutcome(Session& session, const std::string& queue,
 // Returns the first topic or setting of `flags` that the queue lacks.
 std::string FirstDifference(const Definition& flags,
                             const v1::DescribeQueueResponse& present) {
-  const auto& topics = present.queue().topics();
+  const std::vector<std::string> topics = WorkerTopicsOf(present.queue());
   for (const std::string& topic : flags.topics) {
     if (std::count(topics.begin(), topics.end(), topic) == 0)
       return absl::StrCat("the topic ", topic);
@@ -278,7 +329,7 @@ absl::Status WithCreationHint(const absl::Status& status) {
   return WithReadRightHint(status);
 }
 
-absl::Status CreateQueue(Session& session, const Definition& flags) {
+absl::Status CreateQueue(Session& session, Definition flags) {
   if (const std::string suffix = RedriveGroupOf("");
       flags.queue.ends_with(suffix)) {
     return UsageError(
@@ -290,9 +341,12 @@ absl::Status CreateQueue(Session& session, const Definition& flags) {
   if (flags.topics.empty())
     return UsageError("--topic is missing", "name the topics of the queue");
   v1::CreateQueueRequest request = CreationOf(flags);
+  if (flags.retry_time.has_value())
+    request.set_retry_ms(absl::ToInt64Milliseconds(*flags.retry_time));
   if (session.flags().writes.dry_run == "client")
     return PrintQueueOutcome(session, flags.queue, "not sent", TreeOf(request));
   ASSIGN_OR_RETURN(const auto queues, ConnectQueues(session));
+  RETURN_IF_ERROR(ChooseDeliveries(session, *queues, {}, &flags));
   const auto present = LookUpQueue(*queues, flags.queue);
   if (CodeOf(present.status()) != ErrorCode::kUnknownQueue)
     RETURN_IF_ERROR(present.status());
@@ -310,6 +364,7 @@ absl::Status CreateQueue(Session& session, const Definition& flags) {
   }
   if (!lacks.empty()) {
     reply.set_dead_letter_topic(present->queue().dead_letter_topic());
+    *reply.mutable_retries() = present->queue().retries();
   } else if (present.ok() || session.dry_run()) {
     request.set_dry_run(session.dry_run());
     ASSIGN_OR_RETURN(reply, queues->CreateQueue(request));
@@ -322,16 +377,56 @@ absl::Status CreateQueue(Session& session, const Definition& flags) {
   if (!reply.dead_letter_topic().empty())
     absl::StrAppend(&message, "; dead letters go to ",
                     reply.dead_letter_topic());
-  return PrintQueueOutcome(session, flags.queue, message, TreeOf(reply));
+  PrintWarnings(session, reply);
+  return PrintQueueOutcome(session, flags.queue,
+                           message + RetryClause(reply.retries()),
+                           TreeOf(reply));
+}
+
+absl::Status RemoveTopics(Session& session, client::QueueAdmin& queues,
+                          const Definition& flags) {
+  if (!flags.topics.empty() || !flags.settings.empty() ||
+      flags.retry_time.has_value())
+    return UsageError("--remove-topic cannot be combined with other changes",
+                      "run two commands");
+  v1::RemoveQueueTopicsRequest request;
+  request.set_queue(flags.queue);
+  for (const std::string& topic : flags.removed_topics)
+    request.add_topics(topic);
+  request.set_dry_run(true);
+  RETURN_IF_ERROR(queues.RemoveQueueTopics(request).status());
+  ASSIGN_OR_RETURN(const auto present, LookUpQueue(queues, flags.queue));
+  for (const std::string& topic : flags.removed_topics) {
+    session.WarnDespiteQuiet(UnfinishedJobsText(present, topic));
+    for (const v1::QueueProgress& one : present.partitions()) {
+      if (one.topic() != topic || one.dead_letters() == 0) continue;
+      session.WarnDespiteQuiet(
+          absl::StrCat("topic ", topic,
+                       " has had dead letters; redrive them first, or a "
+                       "later redrive can only skip them"));
+    }
+  }
+  RETURN_IF_ERROR(session.Confirm(absl::StrCat(
+      "remove ", Visible(absl::StrJoin(flags.removed_topics, " ")),
+      " from queue \"", Visible(flags.queue), "\", with its progress")));
+  request.set_dry_run(false);
+  if (!session.dry_run())
+    RETURN_IF_ERROR(queues.RemoveQueueTopics(request).status());
+  return PrintQueueOutcome(session, flags.queue, "changed", Tree::Object());
 }
 
 absl::Status AlterQueue(Session& session, Definition flags) {
-  if (flags.topics.empty() && flags.settings.empty())
+  if (flags.topics.empty() && flags.settings.empty() &&
+      flags.removed_topics.empty() && !flags.retry_time.has_value())
     return UsageError("nothing to change", "barnabas queue alter --help");
   if (session.flags().writes.dry_run == "client")
     return PrintQueueOutcome(session, flags.queue, "not sent", Tree::Object());
   ASSIGN_OR_RETURN(const auto queues, ConnectQueues(session));
+  if (!flags.removed_topics.empty())
+    return RemoveTopics(session, *queues, flags);
   ASSIGN_OR_RETURN(const auto present, LookUpQueue(*queues, flags.queue));
+  RETURN_IF_ERROR(ChooseDeliveries(session, *queues,
+                                   WorkerTopicsOf(present.queue()), &flags));
   const auto target = flags.settings.find(kDeadLetterKey);
   const bool names_topic =
       target != flags.settings.end() && !target->second.value_or("").empty();
@@ -343,9 +438,12 @@ absl::Status AlterQueue(Session& session, Definition flags) {
   if (names_topic || !flags.topics.empty()) {
     v1::CreateQueueRequest request = CreationOf(flags);
     request.set_dry_run(session.dry_run());
-    if (flags.topics.empty())
-      *request.mutable_topics() = present.queue().topics();
-    RETURN_IF_ERROR(queues->CreateQueue(request).status());
+    if (flags.topics.empty()) {
+      for (const std::string& topic : WorkerTopicsOf(present.queue()))
+        request.add_topics(topic);
+    }
+    ASSIGN_OR_RETURN(const auto reply, queues->CreateQueue(request));
+    PrintWarnings(session, reply);
     std::erase_if(flags.settings,
                   [](const auto& entry) { return entry.second.has_value(); });
   }
@@ -355,136 +453,36 @@ absl::Status AlterQueue(Session& session, Definition flags) {
   return PrintQueueOutcome(session, flags.queue, "changed", Tree::Object());
 }
 
-struct ResetFlags {
-  std::string queue;
-  std::string to;
-  std::string topic;
-  std::vector<int32_t> partitions;
-};
-
-absl::StatusOr<v1::Position> ParseResetTarget(const std::string& to,
-                                              absl::Time now) {
-  if (to.empty()) return UsageError("--to is missing", kResetTargets);
-  const bool duration = to.starts_with('-') && absl::ascii_isalpha(to.back());
-  const auto point = ParseOffsetPoint(duration ? "@" + to : to, now);
-  if (!point.ok()) {
-    return to.starts_with('@') ? point.status()
-                               : WithHint(point.status(), kResetTargets);
-  }
-  v1::Position position;
-  switch (point->kind) {
-    case OffsetPoint::Kind::kStart:
-      position.set_start(true);
-      break;
-    case OffsetPoint::Kind::kEnd:
-      position.set_end(true);
-      break;
-    case OffsetPoint::Kind::kOffset:
-      position.set_offset(point->value);
-      break;
-    case OffsetPoint::Kind::kTime:
-      position.set_timestamp_ms(point->value);
-      break;
-    case OffsetPoint::Kind::kBeforeEnd:
-    case OffsetPoint::Kind::kAfterStart:
-      return UsageError("a queue has no single offset to shift", kResetTargets);
-  }
-  return position;
-}
-
-Table ResetTable(const v1::ResetQueueResponse& reply) {
-  Table table{
-      {{"TOPIC"}, {"PARTITION", true}, {"OLD", true}, {"NEW", true}, {"ERROR"}},
-      {}};
-  for (const v1::QueueReset& one : reply.partitions()) {
-    table.rows.push_back(
-        {one.topic(), absl::StrCat(one.partition()),
-         one.has_error() ? "?" : absl::StrCat(one.old_offset()),
-         one.has_error() ? "?" : absl::StrCat(one.new_offset()),
-         one.error().message()});
-  }
-  return table;
-}
-
-absl::Status FirstResetError(const v1::ResetQueueResponse& reply) {
-  for (const v1::QueueReset& one : reply.partitions()) {
-    if (one.has_error()) {
-      return WithPrefix(FromProto(one.error()),
-                        PartitionLabel({one.topic(), one.partition()}));
-    }
-  }
-  return absl::OkStatus();
-}
-
-absl::Status ResetQueue(Session& session, const ResetFlags& flags) {
-  if (!flags.partitions.empty() && flags.topic.empty())
-    return UsageError("--partitions needs --topic");
-  v1::ResetQueueRequest request;
-  request.set_queue(flags.queue);
-  request.set_topic(flags.topic);
-  for (const int32_t index : flags.partitions) request.add_partitions(index);
-  ASSIGN_OR_RETURN(*request.mutable_position(),
-                   ParseResetTarget(flags.to, session.clock().Wall()));
+absl::Status SetPaused(Session& session, const std::string& queue,
+                       bool paused) {
+  if (session.flags().writes.dry_run == "client")
+    return PrintQueueOutcome(session, queue, "not sent", Tree::Object());
   ASSIGN_OR_RETURN(const auto queues, ConnectQueues(session));
-  request.set_dry_run(true);
-  ASSIGN_OR_RETURN(auto reply, queues->ResetQueue(request));
-  if (!session.dry_run()) {
-    if (const absl::Status error = FirstResetError(reply); !error.ok())
-      return WithPrefix(error, "nothing was changed");
-    if (!session.flags().writes.yes && session.world().terminal.err_is_tty) {
-      session.PrintLine(
-          Render(ResetTable(reply), /*headers=*/true, /*colour=*/false));
-    }
-    RETURN_IF_ERROR(session.Confirm(absl::StrCat(
-        "reset ", reply.partitions_size(),
-        reply.partitions_size() == 1 ? " partition" : " partitions",
-        " of queue \"", Visible(flags.queue), "\"")));
-    request.set_dry_run(false);
-    ASSIGN_OR_RETURN(reply, queues->ResetQueue(request));
-  }
+  // The settings of a misspelt name would be stored without an error. A pause
+  // must also work while the coordinator is away.
+  const absl::Status found = LookUpQueue(*queues, queue).status();
+  if (CodeOf(found) != ErrorCode::kCoordinatorNotAvailable)
+    RETURN_IF_ERROR(found);
+  session.WarnOnce(std::string(found.message()));
   RETURN_IF_ERROR(
-      session.Print({TreeOf(reply), "partitions", {{"", ResetTable(reply)}}}));
-  if (session.dry_run()) session.PrintLine("dry run: nothing was changed");
-  return FirstResetError(reply);
+      AlterSettings(session,
+                    {.queue = queue,
+                     .settings = {{"queue.paused", paused ? "true" : "false"}}},
+                    session.dry_run()));
+  AwaitBrokers(session, /*metadata_version=*/0);
+  return PrintQueueOutcome(session, queue, paused ? "paused" : "resumed",
+                           Tree::Object());
 }
 
-absl::Status DeleteOneQueue(client::QueueAdmin& queues, const std::string& name,
-                            bool dry_run) {
-  if (!dry_run) {
-    v1::DeleteQueueRequest request;
-    request.set_queue(name);
-    return queues.DeleteQueue(request).status();
-  }
-  ASSIGN_OR_RETURN(const auto present, LookUpQueue(queues, name));
-  if (present.members().empty()) return absl::OkStatus();
-  return MakeError(ErrorCode::kGroupNotEmpty, "the queue has members",
-                   "stop them; barnabas queue describe QUEUE shows them");
-}
-
-absl::Status DeleteQueues(Session& session,
-                          const std::vector<std::string>& names) {
-  RETURN_IF_ERROR(session.Confirm(absl::StrCat(
-      "delete ", names.size(), names.size() == 1 ? " queue (" : " queues (",
-      Visible(absl::StrJoin(names, " ")), ") with progress and settings")));
-  ASSIGN_OR_RETURN(const auto queues, ConnectQueues(session));
-  std::vector<Outcome> outcomes;
-  Tree results = Tree::List();
-  for (const std::string& name : names) {
-    Outcome outcome{name, DeleteOneQueue(*queues, name, session.dry_run()),
-                    session.dry_run() ? "deleted (dry run)" : "deleted"};
-    ApplyExistsFlags(session, &outcome);
-    Tree& result = results.items.emplace_back(Tree::Object());
-    result.Add("name", Tree::Text(name));
-    if (outcome.status.ok()) {
-      result.Add("message", Tree::Text(outcome.message));
-    } else {
-      result.Add("error", TreeOf(ToProto(outcome.status)));
-    }
-    outcomes.push_back(std::move(outcome));
-  }
-  return PrintOutcomes(session, "queue", "deleted", outcomes,
-                       Tree::Object().Add("results", std::move(results)),
-                       "results");
+Command PauseCommand(bool paused) {
+  auto queue = std::make_shared<std::string>();
+  Command command;
+  command.writes = Writes{.dry_run = true, .columns = OutcomeColumns()};
+  command.arguments = {QueueArgument(queue.get())};
+  command.run = [queue, paused](Session& session) {
+    return SetPaused(session, *queue, paused);
+  };
+  return command;
 }
 
 }  // namespace
@@ -500,7 +498,7 @@ Command QueueCreate() {
       "exist. Repeating the command completes an interrupted one. If the "
       "queue\n"
       "exists with other topics or settings, the exit code is 5.\n"
-      "Example: barnabas queue create emails --topic signups --deliveries 10";
+      "Example: barnabas queue create emails --topic signups --retry-for 1h";
   command.flags = {{.names = "-t,--topic",
                     .value = "TOPIC",
                     .help = "A topic to read; can be repeated.",
@@ -521,7 +519,7 @@ Command QueueCreate() {
 Command QueueAlter() {
   auto flags = std::make_shared<Definition>();
   Command command{.name = "alter",
-                  .summary = "Change the settings of a queue, or add topics"};
+                  .summary = "Change the settings or the topics of a queue"};
   command.writes = Writes{.dry_run = true, .columns = OutcomeColumns()};
   command.details =
       "Workers may keep running.\n"
@@ -530,6 +528,12 @@ Command QueueAlter() {
                     .value = "TOPIC",
                     .help = "A further topic to read; can be repeated.",
                     .set = AddTopicNames(&flags->topics),
+                    .completes = CompletionKind::kTopic},
+                   {.names = "--remove-topic",
+                    .value = "TOPIC",
+                    .help = "Stop reading a topic, and forget its unfinished "
+                            "records; can be repeated.",
+                    .set = AddTopicNames(&flags->removed_topics),
                     .completes = CompletionKind::kTopic}};
   AddSettingFlags(flags.get(), &command.flags);
   command.flags.push_back(
@@ -546,62 +550,22 @@ Command QueueAlter() {
   return command;
 }
 
-Command QueueReset() {
-  auto flags = std::make_shared<ResetFlags>();
-  Command command{.name = "reset", .summary = "Set where a queue continues"};
-  command.writes =
-      Writes{.dry_run = true, .columns = ColumnNames(ResetTable({}))};
+Command QueuePause() {
+  Command command = PauseCommand(/*paused=*/true);
+  command.name = "pause";
+  command.summary = "Stop delivering the records of a queue";
   command.details =
-      "Records before the new position count as finished, and the others are\n"
-      "delivered again. A reset ends all leases. --to takes one of these:\n"
-      "  start        the oldest record\n"
-      "  end          after the newest record, which empties the queue\n"
-      "  N            this offset\n"
-      "  @TIME, -1h   the first record at or after this time (UTC)\n"
-      "Example: barnabas queue reset emails --to end --dry-run";
-  command.flags = {{.names = "--to",
-                    .value = "WHERE",
-                    .help = "The new position.",
-                    .set = SetText(&flags->to)},
-                   {.names = "-t,--topic",
-                    .value = "TOPIC",
-                    .help = "Only this topic.",
-                    .set = SetName(&flags->topic),
-                    .completes = CompletionKind::kTopic},
-                   {.names = "-p,--partitions",
-                    .value = "0,4-7",
-                    .help = "Only these partitions of the topic.",
-                    .set = AddIntegers(&flags->partitions)}};
-  command.arguments = {QueueArgument(&flags->queue)};
-  command.run = [flags](Session& session) {
-    return ResetQueue(session, *flags);
-  };
+      "Workers keep running, and finish the records that they have. Other\n"
+      "records use up no deliveries, but retention still applies.\n"
+      "Example: barnabas queue pause emails";
   return command;
 }
 
-Command QueueDelete() {
-  auto names = std::make_shared<std::vector<std::string>>();
-  Command command{.name = "delete",
-                  .aliases = {"rm"},
-                  .summary = "Delete queues with their progress and settings"};
-  command.writes =
-      Writes{.dry_run = true, .if_exists = true, .columns = OutcomeColumns()};
-  command.details =
-      "Their topics and dead letters remain. Kafka's share consumers must "
-      "have\n"
-      "left.\n"
-      "Example: barnabas queue delete emails --yes";
-  command.arguments = {{.name = "QUEUE",
-                        .help = "The queues.",
-                        .max = -1,
-                        .set =
-                            [names](const std::string& text) {
-                              return SetName(&names->emplace_back())(text);
-                            },
-                        .completes = CompletionKind::kGroup}};
-  command.run = [names](Session& session) {
-    return DeleteQueues(session, *names);
-  };
+Command QueueResume() {
+  Command command = PauseCommand(/*paused=*/false);
+  command.name = "resume";
+  command.summary = "Deliver the records of a paused queue again";
+  command.details = "Example: barnabas queue resume emails";
   return command;
 }
 

@@ -66,6 +66,12 @@ absl::Status RunDelete(Session& session,
       !writes.yes && !session.dry_run() && session.world().terminal.in_is_tty;
   const std::string sizes = previews || asks ? SizesText(*admin, names) : "";
   if (previews && !sizes.empty()) session.PrintLine("records: " + sizes);
+  const auto& warnings = session.world().dialing.deletion_warnings;
+  if (writes.dry_run != "client" && warnings != nullptr) {
+    ASSIGN_OR_RETURN(const auto options, ClientOptionsFor(session));
+    for (const std::string& warning : warnings(options, names))
+      session.WarnDespiteQuiet(warning);
+  }
   RETURN_IF_ERROR(session.Confirm(
       absl::StrCat(Question(names), sizes.empty() ? "" : ": ", sizes)));
   v1::DeleteTopicsRequest request;

@@ -92,7 +92,7 @@ add_servers() {
     put "etc/barnabas/$role.yaml" < "$here/../systemd/$role.yaml"
     echo "/etc/barnabas/$role.yaml" >> "$tree/DEBIAN/conffiles"
   done
-  for role in view mirror; do
+  for role in view mirror worker; do
     put "lib/systemd/system/barnabas-$role@.service" \
       < "$here/../systemd/$role.service"
   done

@@ -102,6 +102,29 @@ class QueuesTest(dev_cluster.ClusterTest):
         self.assertRegex(rows[4][4], r'^(9|10)(\.\d)? min$')
         self.assertIn('<img', self.run_shown_command())
 
+    def test_a_topic_gets_a_queue_that_is_paused_and_listed(self):
+        run('barnabas topic create fresh -p 1')
+        run('seq 7 | barnabas produce fresh')
+        self.page.go(view='topic', topic='fresh', tab='groups')
+        self.page.press('Create queue')
+        self.page.fill(queue='mailer\n')
+        self.page.see('gets 5 attempts')
+        self.page.press('Apply')
+        self.page.see('Retries for')
+        for button, state in ('Pause', 'paused'), ('Resume', 'waiting'):
+            self.page.press(button)
+            self.page.press('Apply')
+            self.page.see(state, 'header [role=status]')
+        for route in {'view': 'overview'}, {'view': 'topic', 'topic': 'fresh'}:
+            self.page.go(**route)
+            self.page.see('mailer')
+            self.assertRegex(self.page.text(), r'mailer\s+waiting\s+7\s')
+        self.page.go(view='topic', topic='fresh', tab='settings')
+        self.page.press('Delete topic')
+        self.page.fill(typed='fresh\n')
+        self.page.see('Queue mailer loses 7 unfinished jobs')
+        self.page.press('Cancel')
+
     def test_a_setting_is_changed(self):
         create('tuned', ['a'])
         self.page.go(view='queue', queue='tuned', tab='settings')

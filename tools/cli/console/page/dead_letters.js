@@ -32,10 +32,10 @@ async function runRedrive(request) {
   /** @type {Message} */
   const last = {};
   await stream('redrive', request, undefined, line => Object.assign(last, line));
-  const {requeued, alreadyUnfinished, republished, skipped, timedOut} = last.progress;
+  const {requeued, alreadyUnfinished, republished, skipped, timedOut, wait} = last.progress;
   const counts = Object.entries({requeued, 'already unfinished': alreadyUnfinished, republished, skipped})
     .filter(([, number]) => number > 0).map(([what, number]) => `${count(number)} ${what}`).join(', ');
-  return {counts, rest: last.problem ?? (timedOut && {message: 'the console ends a redrive after 60 s', hint: 'repeat it, or use the command'})};
+  return {counts, wait, rest: last.problem ?? (timedOut && {message: 'the console ends a redrive after 60 s', hint: 'repeat it, or use the command'})};
 }
 
 /** @param {string} queue */
@@ -51,6 +51,7 @@ export function redrive(queue) {
     if (!planned.counts) throw planned.rest || {message: 'no dead letter waits for a redrive'};
     return {
       preview: el('div.stack', {}, banner({message: `Expected: ${planned.counts}.`}, 'name'),
+        planned.wait && banner({message: planned.wait}, 'warn'),
         planned.rest && banner({...planned.rest, code: 'Some dead letters may remain'}, 'warn')),
       command: cli('queue redrive', [queue], {'--republish': request.republish, '--skip': request.skip}),
       apply: async () => {

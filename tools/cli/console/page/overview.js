@@ -1,9 +1,10 @@
-// The screen Overview: health, rates, brokers and controllers.
+// The screen Overview: health, rates, queues, brokers and controllers.
 import {call} from './api.js';
 import {Chart} from './chart.js';
 import {Rates, addLags, lagOf, listGroups, listTopics} from './cluster.js';
 import {el, update} from './dom.js';
 import {cli, count, counted, size, sum, words} from './format.js';
+import {queueCard} from './queues.js';
 import {Table} from './table.js';
 import {badge, banner, bar, card, command, heading, link, poll, slot, stats} from './widgets.js';
 
@@ -78,7 +79,7 @@ function charts(signal) {
 /** @type {import('./widgets.js').Screen} */
 export function overview(_, signal) {
   const [state, totals, nodes] = [el('span', {role: 'status'}), slot(), slot()];
-  const body = el('div.stack', {}, health(signal, state), totals, charts(signal), nodes);
+  const body = el('div.stack', {}, health(signal, state), totals, charts(signal), queueCard(signal), nodes);
   const errors = poll(signal, async () => {
     /** @type {{brokers: Message[], controllers: Message[], topics: number, partitions: number}} */
     const {brokers, controllers, topics, partitions} = await call('Discovery/DescribeCluster', {}, signal);

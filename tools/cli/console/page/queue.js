@@ -6,6 +6,7 @@ import {Rates} from './cluster.js';
 import {deadLetters, redrive} from './dead_letters.js';
 import {el, update} from './dom.js';
 import {address, cli, count, counted, duration, sum, words} from './format.js';
+import {pauseQueue, retryText} from './queue_changes.js';
 import {ageOf, ageText, queueState, queues, totalOf} from './queues.js';
 import {settingList} from './settings.js';
 import {Table, numbers} from './table.js';
@@ -105,6 +106,8 @@ export function queue(route, signal) {
   const [state, totals] = [el('span', {role: 'status'}), slot()];
   const body = el('div.stack', {hidden: true}, totals, el('nav.tabs', {'aria-label': 'Queue'}, [...TABS].map(([id, {title}]) =>
     el('a', {'href': address({view: 'queue', queue: name, tab: id}), 'aria-current': id === chosen && 'page'}, title))));
+  let paused = false;
+  const pause = changeButton('Pause', () => pauseQueue(name, !paused));
   const errors = poll(signal, async () => {
     /** @type {Described} */
     const described = await call('Queues/DescribeQueue', {queue: name, recordsMax: chosen === 'unfinished' ? RECORDS_MAX : 0}, signal);
@@ -112,11 +115,13 @@ export function queue(route, signal) {
     /** @param {string} field */
     const total = field => count(totalOf(partitions, field));
     body.hidden = false;
-    update(state, queueState({partitions}));
+    ({paused} = described.queue);
+    if (pause) pause.textContent = paused ? 'Resume' : 'Pause';
+    update(state, queueState({partitions, paused}));
     const hidden = described.queue.topicsHidden && banner({message: 'The numbers leave out topics of the queue that you may not describe.'}, 'warn');
     update(totals, hidden, obstacles(partitions), stats({
       'Backlog': total('backlog'), 'Leased': total('leased'), 'Delayed': total('delayed'), 'Oldest': ageText(ageOf(partitions)),
-      'Accepted': total('accepted'), 'Dead letters': total('deadLetters'),
+      'Accepted': total('accepted'), 'Dead letters': total('deadLetters'), 'Retries for': retryText(described.queue.retries),
       ...totalOf(partitions, 'dead') ? {'Dead letters to write': total('dead')} : {},
     }));
     if (!tab) {
@@ -128,6 +133,6 @@ export function queue(route, signal) {
     body.hidden = true;
     update(state);
   });
-  return [heading([link({view: 'queues'}, 'Queues'), name], state, chosen === 'dead' && changeButton('Redrive', () => redrive(name), 'primary')),
+  return [heading([link({view: 'queues'}, 'Queues'), name], state, pause, chosen === 'dead' && changeButton('Redrive', () => redrive(name), 'primary')),
     errors, body];
 }

@@ -6,6 +6,8 @@ import {el, update} from './dom.js';
 import {address, cli, count, size, sum} from './format.js';
 import {groupList} from './groups.js';
 import {produce} from './produce.js';
+import {createQueue} from './queue_changes.js';
+import {queueCard} from './queues.js';
 import {records} from './records.js';
 import {subjectList} from './schemas.js';
 import {settingList} from './settings.js';
@@ -72,10 +74,11 @@ export function topic(route, signal) {
   return [
     heading([link({view: 'topics'}, 'Topics'), name],
       tab === 'partitions' && changeButton('Add partitions', () => addPartitions(name)),
+      tab === 'groups' && changeButton('Create queue', () => createQueue(name)),
       tab === 'settings' && changeButton('Delete topic', () => deleteTopic(name), 'danger'),
       button('Query with SQL', () => location.assign(address(firstQuery(name)))),
       produceButton),
-    errors, totals,
+    errors, totals, queueCard(signal, name),
     el('nav.tabs', {'aria-label': 'Topic'}, [...tabs.keys()].map(each => el('a',
       {'href': address({view: 'topic', topic: name, tab: each}), 'aria-current': each === tab && 'page'},
       each[0].toUpperCase() + each.slice(1)))),

@@ -4,6 +4,7 @@ import {change} from './change.js';
 import {describeTopic} from './cluster.js';
 import {el} from './dom.js';
 import {cli, counted, size, sum} from './format.js';
+import {describeQueues, totalOf} from './queues.js';
 import {field} from './widgets.js';
 
 /**
@@ -62,6 +63,22 @@ export function addPartitions(name) {
   });
 }
 
+/**
+ * Says which jobs the deletion of a topic removes.
+ * @param {string} name
+ */
+async function lostJobs(name) {
+  const unknown = ' Queues may have unfinished jobs in it.';
+  const found = await describeQueues(undefined, name).catch(() => undefined);
+  if (!found) return unknown;
+  return found.shown.map(queue => {
+    const counts = ['backlog', 'leased', 'delayed', 'dead'].map(each => totalOf(queue.partitions, each));
+    const hidden = queue.partitions?.some((/** @type {import('./api.js').Message} */ each) => each.obstacle?.code.endsWith('TRANSACTION_BUSY'));
+    if (hidden || counts.includes(undefined)) return ` Queue ${queue.name} may have unfinished jobs in it.`;
+    return sum(counts) ? ` Queue ${queue.name} loses ${counted(sum(counts), 'unfinished job')}.` : '';
+  }).join('') + (found.errors.length || found.total > found.shown.length ? unknown : '');
+}
+
 /** @param {string} name */
 export function deleteTopic(name) {
   change('Delete the topic', [], async () => {
@@ -73,7 +90,7 @@ export function deleteTopic(name) {
       apply, next: {view: 'topics'},
       preview: `${name} is deleted with all its records (${sizes.includes(undefined) ? 'size unknown' : size(sum(sizes))}` +
         (stored ? ` on the brokers, and ${size(stored)} in the object store). ` +
-          'Only a restore point can bring it back.' : '). This cannot be undone.'),
+          'Only a restore point can bring it back.' : '). This cannot be undone.') + await lostJobs(name),
       command: cli('topic delete', [name], {'--yes': true}),
     };
   }, name);

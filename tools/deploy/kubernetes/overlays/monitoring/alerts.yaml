@@ -472,6 +472,7 @@ spec:
             runbook: |-
               1. `barnabas config describe topic/TOPIC` shows retention.ms and retention.bytes. Unless somebody has trimmed the topic on purpose, raise them, and continue as for BarnabasQueueNearRetention.
               2. `barnabas queue describe QUEUE` shows the affected partitions. Tell the owners of the queue, who may have to produce the records again.
+              3. Health reports the removal until you run `barnabas cluster confirm-loss 'queue QUEUE'`.
         - alert: BarnabasQueueDeadLetters
           expr: |-
             (max by (barnabas_cluster, queue, topic) (last_over_time(barnabas_queue_dead_letters_total{job="barnabas"}[5m]))
@@ -499,6 +500,19 @@ spec:
               1. `barnabas queue describe QUEUE` names the dead-letter topic and the obstacle. If there is no obstacle, see BarnabasQueueDeadLetters.
               2. If the topic is missing, run `barnabas topic create TOPIC --config errors.deadletterqueue.group.enable=true`. An existing topic needs this setting too, and must not be compacted.
               3. If the topic is unavailable, `barnabas cluster health` names the cause. The queue tries again by itself.
+        - alert: BarnabasQueueStopped
+          expr: |-
+            (max by (barnabas_cluster, queue, topic) (barnabas_queue_stopped_partitions{job="barnabas"})) > 0
+          for: 5m
+          labels:
+            severity: ticket
+          annotations:
+            summary: "A partition of a queue has reached its limit of unfinished records, and none of them can be delivered now."
+            description: "Stopped partitions of queues: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, queue {{ $labels.queue }}, topic {{ $labels.topic }}). What users notice: The newer jobs of this partition wait, although workers are idle."
+            runbook: |-
+              1. `barnabas queue describe QUEUE --records 10` shows the oldest unfinished records, and the workers that hold them.
+              2. With queue.order=key, one slow record holds back all later records with its key. End its worker, or reject the record.
+              3. If the records are delayed, their jobs keep failing. Repair the cause; `barnabas queue pause QUEUE` saves their deliveries meanwhile.
         - alert: BarnabasQueueLimitNear
           expr: |-
             (barnabas_queue_unfinished_records{job="barnabas"} / 2000000) > 0.8
