@@ -24,9 +24,9 @@ UNKNOWN_FIELD = b'\xf8\x7f\x01'
 # An admitted write has 10 s, which may be too short on a busy machine.
 TOO_SLOW = ('TRANSACTION_ABORTED', 'REQUEST_TIMED_OUT')
 
+SANITIZED = 'BARNABAS_SANITIZER' in os.environ
 without_sanitizer = unittest.skipIf(
-    'BARNABAS_SANITIZER' in os.environ,
-    "the sanitizer's own memory exceeds the broker's limit")
+    SANITIZED, "the sanitizer's own memory exceeds the broker's limit")
 
 
 def write_of(records):
@@ -42,7 +42,8 @@ class MemoryTest(unittest.TestCase):
     def setUpClass(cls):
         if run(LIMITED + ' version', check=False).returncode != 0:
             raise unittest.SkipTest('a private mount is not permitted')
-        cls.enterClassContext(dev_cluster.temporary('', LIMITED))
+        cls.enterClassContext(dev_cluster.temporary(
+            '', 'barnabas' if SANITIZED else LIMITED))
         run('barnabas topic create small -p 4')
         cls.broker = ask('dev status')['nodes'][0]
         cls.channel = cls.enterClassContext(
@@ -80,6 +81,7 @@ class MemoryTest(unittest.TestCase):
                 120).partitions
         self.assertTrue(0 < part.next_offset < 600_000, part.next_offset)
 
+    @without_sanitizer
     def test_a_write_that_cannot_fit_is_refused(self):
         self.assertEqual('MESSAGE_TOO_LARGE',
                          self.send('Write', write_of(1_900_000)))
