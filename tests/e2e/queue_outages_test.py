@@ -142,7 +142,8 @@ class QueueOutagesTest(unittest.TestCase):
         run(REJECT + ' && echo 2 | barnabas produce $N && '
             'barnabas topic create $N.2 && '
             'barnabas queue alter $N --add-topic $N.2')
-        worker = self.spawn("queue work $N -- sh -c 'echo $$; exec sleep 60'")
+        worker = self.spawn(
+            "queue work $N -- sh -c 'echo $$; exec tail -f /dev/null'")
         job = int(worker.stdout.readline())
         self.assertIn('has had dead letters', run(
             'barnabas queue alter $N --remove-topic $N --yes').stderr)

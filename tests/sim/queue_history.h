@@ -146,7 +146,7 @@ struct QueueHistory {
                                 each.revived.Contains(offset);
                        });
   }
-  // The same for a reset or a loss of records.
+  // Whether a reset or a loss of records may have happened since this time.
   bool MayBeReset(absl::Duration since) const {
     return MayBeRevived(kBeyondAllOffsets.Plus(-1), since);
   }

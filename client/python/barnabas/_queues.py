@@ -75,7 +75,7 @@ class Queue:
     members: list[QueueMember]
     # The queue has further topics, which the caller may not describe.
     topics_hidden: bool = False
-    # Those of `topics` that only Kafka's share consumers read.
+    # The entries of `topics` that only Kafka's share consumers read.
     member_topics: list[str] = dataclasses.field(default_factory=list)
     paused: bool = False
     # How long a record that always fails is retried.
