@@ -15,6 +15,7 @@ from ._decoding import (
     decode_frame,
     decode_json,
     frame_of,
+    key_stays,
 )
 from ._deserializers import Deserializer, generated_class, own_function
 from ._records import Record
@@ -107,6 +108,11 @@ class ArrowSource:
             if sources is not None:
                 sources[source] = None
         return value, None
+
+    def _key_stays(self, record: Record, failed: bool = False) -> bool:
+        return not self._key_class and key_stays(
+            record.topic, record.key, record.headers,
+            self._schemas.is_own_key_id, failed)
 
     def _fields_of(self, record: Record,
                    sources: _Sources | None = None) -> Mapping[str, Any] | str:
@@ -218,11 +224,14 @@ class ArrowSource:
             pass
         elif self._decode_key:
             key = to_text(self._decode_key(key))
+        elif self._key_stays(record):
+            key = to_text(key)
         else:
             decoded, cause = self._decode(key, record, KEY_HEADER,
                                           self._key_class)
             key = to_text(key if cause else decoded)
-            error = error or cause and f'the key: {cause}'
+            if cause and not self._key_stays(record, failed=True):
+                error = error or f'the key: {cause}'
         time = record.timestamp_ms
         return (
             record.partition, record.offset,

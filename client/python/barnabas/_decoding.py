@@ -13,10 +13,14 @@ from typing import Any
 from google.protobuf import descriptor_pb2, descriptor_pool
 
 from ._api import Message, class_factory, enum_word
-from ._schemas import id_or_guid
+from ._schemas import KeyId, id_or_guid
 
 KEY_HEADER = '__key_schema_id'
 VALUE_HEADER = '__value_schema_id'
+# These name the original topic in the dead letters of queues and of views.
+_ORIGIN_HEADERS = '__dlq.errors.topic', 'barnabas.topic'
+_LONG_BYTES = 8
+_TOPIC_BYTES_MAX = 249
 _PREFIX_BYTES = {b'\0': 5, b'\1': 17}
 # A logical type for the values of Avro that take no bytes. They are counted,
 # because a few damaged bytes can announce billions of them.
@@ -244,6 +248,24 @@ def frame_of(data: bytes, headers: StoredHeaders, header: str) -> Frame | None:
             return ((content[:size], content[size:], data)
                     if size and len(content) >= size else None)
     return None if len(data) < 5 or data[0] else (data[:5], None, data[5:])
+
+
+def key_stays(topic: str, key: bytes, headers: StoredHeaders,
+              is_own: Callable[[KeyId], bool], failed: bool = False) -> bool:
+    """Whether a key remains bytes, without an error.
+
+    Call it before decoding the key, and with `failed` after an error. A number
+    of Java's LongSerializer can begin like a frame. The rule is that of
+    tools/cli/records/schema_cache.h.
+    """
+    if not (frame := frame_of(key, headers, KEY_HEADER)):
+        return failed and len(key) == _LONG_BYTES
+    prefix, indexes, _ = frame
+    if not failed and (len(key) != _LONG_BYTES or indexes is not None):
+        return False
+    sources = [(content or b'')[:_TOPIC_BYTES_MAX].decode(errors='replace')
+               for name, content in headers if name in _ORIGIN_HEADERS]
+    return not is_own(KeyId(prefix, (*sources[:1], topic)))
 
 
 def decode_frame(frame: Frame, codec: Codec | str, wanted: Any) -> Any:

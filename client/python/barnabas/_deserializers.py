@@ -5,6 +5,7 @@ Deserializing never waits. It raises SchemaNeeded instead, and the loop calls
 """
 
 import functools
+import math
 import time
 from collections.abc import Callable
 from typing import Any, Literal
@@ -14,10 +15,9 @@ from google.protobuf import message
 from . import _decoding, _errors
 from ._cluster import LOG, Cluster
 from ._decoding import Codec, StoredHeaders
-from ._error_code import ErrorCode
-from ._errors import Error, NotFoundError, PermissionDeniedError
+from ._errors import Error
 from ._monitor import Monitor
-from ._schemas import fetch_schema
+from ._schemas import KeyId, fetch_schema, is_own_key_id, means_absent
 
 Deserializer = Callable[[bytes], Any] | type[Any] | Literal['schema']
 
@@ -31,7 +31,7 @@ _CODEC_BYTES_MAX = 64 << 20
 
 
 class SchemaNeeded(Exception):
-    """Its argument is the prefix of a schema that is not fetched."""
+    """Its argument is a prefix or a KeyId that is not fetched."""
 
 
 def generated_class(option: Deserializer | None) -> Any:
@@ -60,8 +60,7 @@ class CodecCache(dict[bytes, Codec | str]):
             self._bytes += found.ByteSize()
             codec = _decoding.make_codec(found)
         except Error as error:
-            if not (isinstance(error, NotFoundError | PermissionDeniedError) or
-                    error.code == ErrorCode.UNSUPPORTED_FEATURE):
+            if not means_absent(error):
                 raise
             codec = str(error)
         self[prefix] = codec
@@ -86,6 +85,8 @@ class Deserializers:
         self._reconnect_timeout = reconnect_timeout
         self._codecs = CodecCache()
         self._missing_until = 0.0
+        # Whether an id belongs to its topic, and until when that is valid.
+        self._key_ids: dict[KeyId, tuple[bool, float]] = {}
         self._failing_since: float | None = None
 
     def decode(self, data: bytes, headers: StoredHeaders, header: str) -> Any:
@@ -103,16 +104,46 @@ class Deserializers:
             raise SchemaNeeded(frame[0])
         return _decoding.decode_frame(frame, codec, wanted)
 
-    async def fetch(self, prefix: bytes, cluster: Cluster,
+    def decode_key(self, topic: str, key: bytes, headers: StoredHeaders) -> Any:
+        """Like `decode`, but with 'schema', a key may stay as it is stored."""
+        if self._classes[_decoding.KEY_HEADER]:
+            return self.decode(key, headers, _decoding.KEY_HEADER)
+        if _decoding.key_stays(topic, key, headers, self._is_own):
+            return key
+        try:
+            return self.decode(key, headers, _decoding.KEY_HEADER)
+        except SchemaNeeded:
+            raise
+        except Exception:
+            if _decoding.key_stays(topic, key, headers, self._is_own, True):
+                return key
+            raise
+
+    def _is_own(self, key: KeyId) -> bool:
+        own, until = self._key_ids.get(key, (False, -math.inf))
+        if time.monotonic() > until:
+            raise SchemaNeeded(key)
+        return own
+
+    def _fetch(self, needed: bytes | KeyId, cluster: Cluster) -> None:
+        timeout = min(_ATTEMPT_S, self._reconnect_timeout)
+        if isinstance(needed, bytes):
+            self._codecs.fetch(cluster, timeout, needed)
+            self._missing_until = time.monotonic() + _MISSING_S
+            return
+        own = is_own_key_id(cluster, timeout, needed)
+        if len(self._key_ids) >= _CODECS_MAX:
+            self._key_ids.clear()
+        self._key_ids[needed] = (
+            own, math.inf if own else time.monotonic() + _MISSING_S)
+
+    async def fetch(self, needed: bytes | KeyId, cluster: Cluster,
                     monitor: Monitor) -> None:
         """Makes one attempt. An outage raises after `reconnect_timeout`."""
         since = self._failing_since or time.monotonic()
         self._failing_since = None
         try:
-            await monitor.call(functools.partial(
-                self._codecs.fetch, cluster,
-                min(_ATTEMPT_S, self._reconnect_timeout), prefix))
-            self._missing_until = time.monotonic() + _MISSING_S
+            await monitor.call(functools.partial(self._fetch, needed, cluster))
         except Error as error:
             if (not _errors.is_temporary(error) or
                     time.monotonic() - since >= self._reconnect_timeout):

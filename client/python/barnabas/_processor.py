@@ -31,6 +31,7 @@ from ._outputs import Headers, Outputs
 from ._partitions import Partitioner, check_partitioner
 from ._records import Cursor, Record
 from ._registrar import Registrar
+from ._schemas import KeyId
 from ._tls import Tls
 from ._transfer_timeout import TransferTimeout
 
@@ -49,6 +50,10 @@ class _Held(NamedTuple):
     record: Record
     sequence: int
     outputs: Outputs
+
+
+# A record, or what must be fetched before it can be deserialized.
+_Step = _Held | bytes | KeyId
 
 
 class _Loop:
@@ -110,7 +115,7 @@ class _ProcessorCore:
         self._stream: ConsumeStream | None = None
         # The rest of the first frame of the stream. Bytes are the prefix of a
         # schema that the next record needs.
-        self._records: Iterator[_Held | bytes] = iter(())
+        self._records: Iterator[_Step] = iter(())
         self._held: _Held | None = None
         # The sequence, offset and output batches of each record that is handled
         # but not reported, and the size of all those batches.
@@ -158,7 +163,7 @@ class _ProcessorCore:
             await asyncio.sleep(0)
         while not self._stopped:
             held = next(self._records, None)
-            if isinstance(held, bytes):
+            if isinstance(held, bytes | KeyId):
                 await self._deserializers.fetch(held, self._cluster,
                                                 self._monitor)
                 continue
@@ -217,7 +222,7 @@ class _ProcessorCore:
                           'or move the group with `barnabas group seek`')
             raise
 
-    def _read_frame(self, stream: ConsumeStream) -> Iterator[_Held | bytes]:
+    def _read_frame(self, stream: ConsumeStream) -> Iterator[_Step]:
         """Is resumed only after its record was handled or the stream ended."""
         frame = stream.frames[0]
         self._follow_changes(stream)
@@ -228,7 +233,7 @@ class _ProcessorCore:
             stream.frames.popleft()
 
     def _read_records(self, stream: ConsumeStream,
-                      frame: Frame) -> Iterator[_Held | bytes]:
+                      frame: Frame) -> Iterator[_Step]:
         response = frame.response
         if error := _errors.from_item(response.records):
             raise error

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from ._api import Message
-from ._decoding import KEY_HEADER, VALUE_HEADER
+from ._decoding import VALUE_HEADER
 from ._deserializers import Deserializers, SchemaNeeded
 from ._error_code import ErrorCode
 from ._errors import DeserializationError
@@ -69,13 +69,13 @@ class Cursor:
         _, _, keys, values, headers = self._columns
         for_key, for_value = deserializers.options
         own_for_key, own_for_value = deserializers.own
-        decode = deserializers.decode
+        decode, decode_key = deserializers.decode, deserializers.decode_key
         for index in range(self._deserialized, end):
             key, value = keys[index], values[index]
             try:
                 if for_key and key is not None:
                     key = (own_for_key(key) if own_for_key
-                           else decode(key, headers[index], KEY_HEADER))
+                           else decode_key(self.topic, key, headers[index]))
                 if for_value and value is not None:
                     value = (own_for_value(value) if own_for_value
                              else decode(value, headers[index], VALUE_HEADER))

@@ -17,6 +17,9 @@ from ._decoding import Codec, ProtobufCodec
 from ._deserializers import CodecCache
 from ._error_code import ErrorCode
 from ._errors import Error
+from ._schemas import KeyId
+
+_KEY_IDS_MAX = 10_000
 
 
 class TopicSchemas:
@@ -28,6 +31,7 @@ class TopicSchemas:
         self._subject = topic + '-value'
         self._timeout = timeout
         self._codecs = CodecCache()
+        self._key_ids: dict[KeyId, bool] = {}
 
     @functools.cached_property
     def _versions(self) -> list[Any]:
@@ -52,6 +56,17 @@ class TopicSchemas:
             return _decoding.not_registered(prefix)
         with contextlib.closing(self._connect()) as cluster:
             return self._codecs.fetch(cluster, self._timeout, prefix)
+
+    def is_own_key_id(self, key: KeyId) -> bool:
+        if key.prefix not in self._listed:
+            return False
+        if key not in self._key_ids:
+            if len(self._key_ids) >= _KEY_IDS_MAX:
+                self._key_ids.clear()
+            with contextlib.closing(self._connect()) as cluster:
+                self._key_ids[key] = _schemas.is_own_key_id(
+                    cluster, self._timeout, key)
+        return self._key_ids[key]
 
     def find_sources(self, sampled: Iterable[Any]) -> list[Any]:
         """Returns the versions of the subject for `declared_columns`.

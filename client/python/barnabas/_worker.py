@@ -12,7 +12,7 @@ from typing import Any, ClassVar
 from . import _errors
 from ._api import check_positive, optional
 from ._cluster import LOG, Cluster
-from ._decoding import KEY_HEADER, VALUE_HEADER
+from ._decoding import VALUE_HEADER
 from ._deserializers import Deserializer, Deserializers, SchemaNeeded
 from ._error_code import ErrorCode
 from ._errors import CommitError, Error
@@ -234,12 +234,16 @@ class _WorkerCore:
 
     def _deserialize(self, job: Job) -> None:
         found = self._deserializers
-        job.key, job.value = (
-            data if data is None or not option else
-            own(data) if own else found.decode(data, job.headers, header)
-            for data, option, own, header in zip(
-                (job.key, job.value), found.options, found.own,
-                (KEY_HEADER, VALUE_HEADER), strict=True))
+        for_key, for_value = found.options
+        own_for_key, own_for_value = found.own
+        key, value = job.key, job.value
+        if for_key and key is not None:
+            key = (own_for_key(key) if own_for_key
+                   else found.decode_key(job.topic, key, job.headers))
+        if for_value and value is not None:
+            value = (own_for_value(value) if own_for_value
+                     else found.decode(value, job.headers, VALUE_HEADER))
+        job.key, job.value = key, value
 
     async def _flush(self, timeout: float = 30) -> None:
         """Waits until the cluster has answered the results of earlier jobs.

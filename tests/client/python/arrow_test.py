@@ -162,6 +162,18 @@ class ArrowTest(dev_cluster.ClusterTest):
         self.assertEqual(1.5, pyarrow.table(
             self.reader('sales').arrow({'price': float}))['price'][0].as_py())
 
+    def test_a_key_with_a_foreign_id_stays_as_stored(self):
+        run('barnabas topic create numbered -p 1')
+        foreign = self.register('numbered-value', 'json', {'type': 'number'})
+        own = self.register('numbered-key', 'json', {'type': 'integer'})
+        keys = [foreign + b'123', foreign + b'x', own + b'456']
+        produce('numbered', [{'key': key, 'value': None} for key in keys])
+        table = pyarrow.table(self.reader('numbered',
+                                          key_deserializer='schema'))
+        self.assertEqual([keys[0].decode(), keys[1].decode(), '456'],
+                         table['_key'].to_pylist())
+        self.assertEqual([None] * 3, table['_error'].to_pylist())
+
     def test_protobuf_has_nested_columns(self):
         run('barnabas topic create messages')
         with Producer(f'localhost:{self.base}') as producer:

@@ -105,6 +105,27 @@ class SchemasTest(unittest.TestCase):
         self.assertEqual(
             2, len({(each.value, each.partition) for each in records}))
 
+    def test_a_number_with_a_foreign_id_stays_bytes(self):
+        def prefix(subject, kind):
+            return self.admin.register_schema(subject, Schema(
+                'json', json.dumps({'type': kind}))).id.to_bytes(5, 'big')
+
+        def keys():
+            with Reader(self.address, self.topic, end='end',
+                        key_deserializer='schema') as reader:
+                return [record.key for record in reader]
+
+        foreign = prefix(self.subject, 'number')
+        own = prefix(self.topic + '-key', 'integer')
+        numbers = [foreign + b'123', foreign + b'x', bytes(8), b'\xff' * 8]
+        with Producer(self.address) as producer:
+            for key in *numbers, own + b'456', foreign + b'7':
+                producer.send(self.topic, b'', key)
+        self.assertEqual([*numbers, 456, 7], keys())
+        self.admin.alter_topic(self.topic, {'schema.subjects': self.subject})
+        with self.assertRaisesRegex(barnabas.DeserializationError, 'offset 1 '):
+            keys()
+
     def test_headers_name_the_schema_and_plain_messages_need_none(self):
         version, refund = self.register(), Refund(item='tea')
         with Producer(self.address) as producer:

@@ -66,17 +66,18 @@ Tree ShownTree(std::optional<std::string_view> bytes, size_t bytes_max,
 }
 
 // Shows a key or value as JSON if it has a schema. "hex" has the stored bytes.
-Tree DecodedTree(SchemaCache& schemas, const record::RecordView& record,
-                 SchemaCache::Part part, size_t bytes_max, bool indent) {
+Tree DecodedTree(SchemaCache& schemas, const std::string& topic,
+                 const record::RecordView& record, SchemaCache::Part part,
+                 size_t bytes_max, bool indent) {
   const bool key = part == SchemaCache::Part::kKey;
   const std::optional<std::string_view> stored =
       key ? record.key : record.value;
   std::string buffer;
-  const auto opened = schemas.Decode(record, part, &buffer);
+  const auto opened = key ? schemas.DecodeKey(topic, record, &buffer)
+                          : schemas.Decode(record, part, &buffer);
   if (!opened.ok() || !opened->framed) {
     Tree tree = ShownTree(stored, bytes_max, indent);
-    // Many keys are binary numbers, which only look as if they had an id.
-    if (!opened.ok() && !(key && absl::IsNotFound(opened.status())))
+    if (!opened.ok())
       tree.Add("undecodable",
                Tree::Text(ToUtf8(AsStd(opened.status().message()))));
     return tree;
@@ -126,14 +127,16 @@ std::string RecordLine(SchemaCache& schemas, const ReadChunk& chunk,
             .Add("name", ShownTree(header.name, kKiB, false))
             .Add("value", ShownTree(header.value, 16 * kKiB, false)));
   }
+  const std::string& topic = chunk.partition.topic;
   Tree tree = Tree::Object();
   tree.Add("partition", Tree::Number(chunk.partition.partition))
       .Add("offset", NumberText(record.offset.value()))
       .Add("timestampMs", NumberText(record.timestamp_ms))
-      .Add("key", DecodedTree(schemas, record, SchemaCache::Part::kKey,
+      .Add("key", DecodedTree(schemas, topic, record, SchemaCache::Part::kKey,
                               detail ? kMiB : 256, detail))
-      .Add("value", DecodedTree(schemas, record, SchemaCache::Part::kValue,
-                                detail ? kMiB : kKiB, detail))
+      .Add("value",
+           DecodedTree(schemas, topic, record, SchemaCache::Part::kValue,
+                       detail ? kMiB : kKiB, detail))
       .Add("headers", std::move(headers))
       .Add("headerCount", Tree::Number(std::ssize(record.headers)))
       .Add("malformed", Tree::Text(ToUtf8(chunk.malformed)));
@@ -333,8 +336,7 @@ class RecordStream {
   }
 
   bool MatchesDecoded(const record::RecordView& stored) {
-    const auto key =
-        schemas_.Decode(stored, SchemaCache::Part::kKey, &key_json_);
+    const auto key = schemas_.DecodeKey(topic_, stored, &key_json_);
     const auto value =
         schemas_.Decode(stored, SchemaCache::Part::kValue, &value_json_);
     record::RecordView decoded;
@@ -352,12 +354,11 @@ class RecordStream {
     for (const ReadChunk& chunk : polled.chunks) {
       read_ += std::ssize(chunk.records);
       read_bytes_ += chunk.bytes();
-      for (const auto part :
-           {SchemaCache::Part::kValue, SchemaCache::Part::kKey}) {
-        const absl::Status fetched = schemas_.Fetch(chunk.records, part);
-        if (!fetched.ok() && !std::exchange(lacks_schemas_, true))
-          Notice(ToUtf8(AsStd(fetched.message())));
-      }
+      absl::Status fetched =
+          schemas_.Fetch(chunk.records, SchemaCache::Part::kValue);
+      fetched.Update(schemas_.FetchKeys(topic_, chunk.records));
+      if (!fetched.ok() && !std::exchange(lacks_schemas_, true))
+        Notice(ToUtf8(AsStd(fetched.message())));
     }
     for (const auto& failure : polled.failures)
       out_ += StatusLine("problem", failure.status);

@@ -217,7 +217,7 @@ absl::Status ConsumeDecoder::Prepare(const client::ConsumedRecords& batch) {
   }
   if (!decodes_) return absl::OkStatus();
   RETURN_IF_ERROR(schemas_.Fetch(batch.records(), SchemaCache::Part::kValue));
-  return schemas_.Fetch(batch.records(), SchemaCache::Part::kKey);
+  return schemas_.FetchKeys(batch.topic(), batch.records());
 }
 
 absl::StatusOr<std::string_view> ConsumeDecoder::DecodeValue(
@@ -246,11 +246,9 @@ record::RecordView ConsumeDecoder::DecodeParts(
     if (value.ok()) record.value = *value;
     failure = value.status();
   }
-  // Many keys are binary numbers, which only look as if they had an id.
-  const auto key = schemas_.Decode(record, SchemaCache::Part::kKey, &key_);
+  const auto key = schemas_.DecodeKey(batch.topic(), record, &key_);
   if (key.ok() && key->framed) record.key = key->payload;
-  if (!key.ok() && !absl::IsNotFound(key.status()))
-    failure.Update(WithContext(key.status(), "key"));
+  if (!key.ok()) failure.Update(WithContext(key.status(), "key"));
   if (!failure.ok() && failures_++ == 0) {
     first_failure_ = failure;
     session_.WarnDespiteQuiet(absl::StrCat(

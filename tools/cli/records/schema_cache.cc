@@ -8,9 +8,12 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
+#include "client/admin/admin.h"
 #include "proto/types/error.h"
 #include "proto/types/schema_names.h"
 #include "proto/types/status_macros.h"
@@ -29,6 +32,10 @@ constexpr absl::Duration kSchemaFailureTime = absl::Seconds(10);
 // Binary numbers can look like a new id in each record. With more unknown ids
 // than this, one list of all ids is cheaper than a call for each.
 constexpr size_t kSingleLookupsMax = 8;
+constexpr size_t kKeyTopicsMax = 1000;
+// These name the original topic in the dead letters of queues and of views.
+constexpr std::string_view kQueueOriginHeader = "__dlq.errors.topic";
+constexpr std::string_view kViewOriginHeader = "barnabas.topic";
 
 inline std::optional<record::SchemaFrame> FrameOf(
     const record::RecordView& record, SchemaCache::Part part) {
@@ -38,6 +45,18 @@ inline std::optional<record::SchemaFrame> FrameOf(
   return record::SchemaFrameOf(
       *bytes, record.headers,
       key ? record::kKeySchemaHeader : record::kValueSchemaHeader);
+}
+
+// Whether the key may be a number of Java's LongSerializer. An id in a header
+// is never a coincidence.
+bool MayBeLongKey(const record::RecordView& record) {
+  if (record.key.value_or("").size() != sizeof(int64_t)) return false;
+  const auto frame = FrameOf(record, SchemaCache::Part::kKey);
+  return frame.has_value() && !frame->indexes.has_value();
+}
+
+std::string GuidName(const v1::SchemaVersion& version) {
+  return '\1' + schema::GuidBytes(version.guid()).value_or("");
 }
 
 // An earlier cluster has no registry, and a controller does not serve it.
@@ -125,12 +144,11 @@ absl::Status SchemaCache::FetchNames(Names names, bool strict) {
       names, [&](const std::string& name) { return failures_.contains(name); });
   // A list does not tell a hidden schema from a missing one.
   if (names.size() > kSingleLookupsMax && !strict) {
-    ASSIGN_OR_RETURN(const auto versions, List(""));
+    ASSIGN_OR_RETURN(const auto versions, List("", /*deleted=*/true));
     Names listed;
     for (const v1::SchemaVersion& each : versions) {
       listed.insert(names.extract(record::SchemaIdPrefix(each.id())));
-      listed.insert(
-          names.extract('\1' + schema::GuidBytes(each.guid()).value_or("")));
+      listed.insert(names.extract(GuidName(each)));
     }
     names = std::move(listed);
   }
@@ -163,12 +181,12 @@ absl::Status SchemaCache::FetchName(const std::string& name) {
 }
 
 absl::StatusOr<std::vector<v1::SchemaVersion>> SchemaCache::List(
-    const std::string& subject) {
+    const std::string& subject, bool deleted) {
   ASSIGN_OR_RETURN(client::SchemaAdmin* const admin, Admin());
   // Unlike a subject, a prefix that finds nothing needs no controller.
   v1::ListSchemasRequest request;
   request.set_subject_prefix(subject);
-  request.set_include_deleted(subject.empty());
+  request.set_include_deleted(deleted);
   const auto listed = admin->ListAllSchemas(request);
   if (MeansNotRegistered(listed.status()))
     return std::vector<v1::SchemaVersion>();
@@ -178,7 +196,7 @@ absl::StatusOr<std::vector<v1::SchemaVersion>> SchemaCache::List(
 
 absl::StatusOr<std::vector<const SchemaCache::Registered*>>
 SchemaCache::FetchVersions(const std::string& subject, size_t count_max) {
-  ASSIGN_OR_RETURN(const auto versions, List(subject));
+  ASSIGN_OR_RETURN(const auto versions, List(subject, /*deleted=*/false));
   std::vector<const Registered*> found;
   for (auto each = versions.rbegin();
        each != versions.rend() && found.size() < count_max; ++each) {
@@ -225,6 +243,116 @@ absl::StatusOr<SchemaCache::Opened> SchemaCache::Decode(
   RETURN_IF_ERROR(opened.codec->Decode(opened.payload, buffer));
   opened.payload = *buffer;
   return opened;
+}
+
+absl::Status SchemaCache::FetchKeys(
+    const std::string& topic, absl::Span<const record::RecordView> records) {
+  RETURN_IF_ERROR(Fetch(records, Part::kKey));
+  for (const record::RecordView& record : records) {
+    if (MayBeLongKey(record))
+      RETURN_IF_ERROR(HasOwnKeySchema(topic, record).status());
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<SchemaCache::Opened> SchemaCache::DecodeKey(
+    const std::string& topic, const record::RecordView& record,
+    std::string* buffer) {
+  absl::StatusOr<Opened> opened = Decode(record, Part::kKey, buffer);
+  // After an outage, it is not known whether the id is registered.
+  if (opened.ok() ? !MayBeLongKey(record) : opened.status() == outage_)
+    return opened;
+  ASSIGN_OR_RETURN(const bool own, HasOwnKeySchema(topic, record));
+  if (own) return opened;
+  return Opened{.payload = record.key.value_or("")};
+}
+
+absl::StatusOr<bool> SchemaCache::HasOwnKeySchema(
+    const std::string& topic, const record::RecordView& record) {
+  const auto frame = FrameOf(record, Part::kKey);
+  if (!frame.has_value()) return false;
+  if (Find(frame->name) == nullptr) {
+    // Only a schema that cannot be parsed is both listed and not known.
+    const auto failure = failures_.find(frame->name);
+    if (failure == failures_.end() ||
+        CodeOf(failure->second) != ErrorCode::kInvalidSchema)
+      return false;
+  }
+  const std::string name(frame->name);
+  for (const record::HeaderView& header : record.headers) {
+    if (header.name != kQueueOriginHeader && header.name != kViewOriginHeader)
+      continue;
+    // Whoever may write to the topic chooses this text.
+    const std::string source =
+        ToUtf8(header.value.value_or("").substr(0, schema::kSubjectBytesMax));
+    ASSIGN_OR_RETURN(const bool of_source, IsKeySchema(source, name));
+    if (of_source) return true;
+    break;
+  }
+  return IsKeySchema(topic, name);
+}
+
+absl::StatusOr<bool> SchemaCache::IsKeySchema(const std::string& topic,
+                                              const std::string& name) {
+  if (key_schemas_.size() > kKeyTopicsMax) key_schemas_.clear();
+  KeySchemas& keys = key_schemas_[topic];
+  if (keys.names.contains(name)) return true;
+  if (!keys.complete || keys.known_count != known_.size() ||
+      clock_.Monotonic() >= keys.end) {
+    const auto list = [&]() -> absl::Status {
+      RETURN_IF_ERROR(AddNames(topic + "-key", &keys.names));
+      // Settings need a controller, which the usual subject does not.
+      keys.complete = !keys.names.contains(name);
+      if (!keys.complete) return absl::OkStatus();
+      ASSIGN_OR_RETURN(const auto subjects, FetchFurtherSubjects(topic));
+      for (const std::string& subject : subjects)
+        RETURN_IF_ERROR(AddNames(subject, &keys.names));
+      return absl::OkStatus();
+    };
+    keys.complete = true;
+    keys.failure = list();
+    keys.known_count = known_.size();
+    keys.end = clock_.Monotonic() + kSchemaFailureTime;
+  }
+  if (keys.failure.ok()) return keys.names.contains(name);
+  return WithPrefix(keys.failure, "the subjects of the topic " + topic +
+                                      " cannot be fetched");
+}
+
+absl::Status SchemaCache::AddNames(const std::string& subject, Names* names) {
+  ASSIGN_OR_RETURN(const auto versions, List(subject, /*deleted=*/true));
+  for (const v1::SchemaVersion& each : versions) {
+    if (each.subject() == subject)
+      names->insert({record::SchemaIdPrefix(each.id()), GuidName(each)});
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<std::string>> SchemaCache::FetchFurtherSubjects(
+    const std::string& topic) {
+  ASSIGN_OR_RETURN(const auto admin, client::Admin::Create(options_));
+  v1::DescribeConfigRequest request;
+  request.mutable_scope()->set_kind(v1::SCOPE_KIND_TOPIC);
+  request.mutable_scope()->set_name(topic);
+  const auto described = admin->DescribeConfig(request);
+  std::vector<std::string> subjects;
+  // A reader needs no right to the settings, and the original topic of a dead
+  // letter may not exist.
+  if (absl::IsPermissionDenied(described.status()) ||
+      absl::IsNotFound(described.status()) ||
+      absl::IsInvalidArgument(described.status()))
+    return subjects;
+  RETURN_IF_ERROR(described.status());
+  for (const v1::DescribedSetting& setting : described->settings()) {
+    // The broker then applies the subjects only to values.
+    if (setting.key() == "schema.validation" && setting.value() == "value")
+      return std::vector<std::string>();
+    if (setting.key() != "schema.subjects") continue;
+    for (const auto each :
+         absl::StrSplit(setting.value(), ',', absl::SkipWhitespace()))
+      subjects.emplace_back(absl::StripAsciiWhitespace(each));
+  }
+  return subjects;
 }
 
 }  // namespace barnabas::cli

@@ -1,8 +1,15 @@
 // SchemaCache: the schemas that records name, fetched from the registry.
 //
-// Call Fetch with a group of records, and then decode them. Decoding makes no
-// calls. JSON behind a frame is decoded even if its id is unknown. Use an
-// object on one thread.
+// Call Fetch with a group of records, and then decode them. Open and Decode
+// make no calls. JSON behind a frame is decoded even if its id is unknown. Use
+// an object on one thread.
+//
+// Use FetchKeys and DecodeKey for keys. Many keys are binary numbers, and a
+// number of 8 bytes from 2^24 on begins like a frame. A key therefore stays as
+// stored, without an error, if its id is not in the subjects of its topic and
+// it has exactly 8 bytes or does not decode. These subjects are TOPIC-key and
+// those of the setting schema.subjects. A dead letter also has the subjects of
+// its original topic.
 #ifndef BARNABAS_TOOLS_CLI_RECORDS_SCHEMA_CACHE_H_
 #define BARNABAS_TOOLS_CLI_RECORDS_SCHEMA_CACHE_H_
 
@@ -54,6 +61,10 @@ class SchemaCache {
 
   // Fails if the registry does not answer. Decoding then gives that error.
   absl::Status Fetch(absl::Span<const record::RecordView> records, Part part);
+  // Like Fetch for keys, but it also fetches the subjects that DecodeKey needs
+  // for keys of 8 bytes.
+  absl::Status FetchKeys(const std::string& topic,
+                         absl::Span<const record::RecordView> records);
   // Returns the newest versions of a subject, newest first. There are none if
   // the subject is missing or hidden.
   absl::StatusOr<std::vector<const Registered*>> FetchVersions(
@@ -63,6 +74,11 @@ class SchemaCache {
   // Like Open, but a framed `payload` is JSON, which `buffer` may hold.
   absl::StatusOr<Opened> Decode(const record::RecordView& record, Part part,
                                 std::string* buffer);
+  // Like Decode, but a key that stays as stored is not `framed`. It may fetch
+  // the subjects of the topic.
+  absl::StatusOr<Opened> DecodeKey(const std::string& topic,
+                                   const record::RecordView& record,
+                                   std::string* buffer);
   // Returns the id or GUID of the first schema that Open or Decode has lacked
   // since the last call, or "".
   std::string TakeMissing() { return std::exchange(missing_, {}); }
@@ -70,10 +86,29 @@ class SchemaCache {
  private:
   using Names = std::set<std::string>;
 
+  // The schemas that the keys of one topic may have.
+  struct KeySchemas {
+    Names names;
+    // Whether the last listing has included the setting schema.subjects.
+    bool complete = false;
+    // The listing is outdated after this time, or if `known_` has grown.
+    absl::Duration end;
+    size_t known_count = 0;
+    absl::Status failure;
+  };
+
+  // Whether the key has a registered schema of its topic.
+  absl::StatusOr<bool> HasOwnKeySchema(const std::string& topic,
+                                       const record::RecordView& record);
+  absl::StatusOr<bool> IsKeySchema(const std::string& topic,
+                                   const std::string& name);
+  absl::Status AddNames(const std::string& subject, Names* names);
+  absl::StatusOr<std::vector<std::string>> FetchFurtherSubjects(
+      const std::string& topic);
   absl::Status FetchNames(Names names, bool strict);
   absl::Status FetchName(const std::string& name);
   absl::StatusOr<std::vector<v1::SchemaVersion>> List(
-      const std::string& subject);
+      const std::string& subject, bool deleted);
   absl::StatusOr<client::SchemaAdmin*> Admin();
   const Registered* Find(std::string_view name);
 
@@ -91,6 +126,8 @@ class SchemaCache {
   std::map<std::string, absl::Status, std::less<>> failures_;
   absl::Status outage_;
   absl::Duration failures_end_;
+  // By topic.
+  std::map<std::string, KeySchemas> key_schemas_;
 };
 
 // Fetches a schema with its imports, and parses it.
