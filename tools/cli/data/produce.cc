@@ -126,6 +126,8 @@ absl::StatusOr<InputShape> ShapeOf(const ProduceFlags& flags) {
                         "--separator CHAR, --key-column NAME");
     }
     shape.csv = flags.csv;
+    shape.csv->trims_padding =
+        !flags.encode.schema.empty() || !flags.encode.key_schema.empty();
     return shape;
   }
   shape.documents = flags.format == "documents";

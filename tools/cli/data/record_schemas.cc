@@ -1,8 +1,7 @@
 #include "tools/cli/data/record_schemas.h"
 
-#include <algorithm>
-#include <cmath>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,42 +11,47 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "metadata/schema/value_text.h"
 #include "proto/types/error.h"
-#include "proto/types/json_string.h"
 #include "proto/types/status_macros.h"
-#include "proto/types/text.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
-#include "tools/cli/output/json_reader.h"
 #include "tools/cli/schema/commands.h"
 
 namespace barnabas::cli {
 
 namespace {
 
-// A cell that does not fit its column stays a string, which the codec refuses.
-std::string TypedCell(const schema::Column& column, const std::string& cell) {
-  using enum schema::Column::Kind;
-  if (cell.empty() && column.nullable) return "null";
-  if (int64_t number = 0;
-      column.kind == kInteger && absl::SimpleAtoi(cell, &number))
-    return absl::StrCat(number);
-  if (bool truth = false;
-      column.kind == kBoolean && absl::SimpleAtob(cell, &truth))
-    return truth ? "true" : "false";
-  if (column.kind == kNested && CheckJson(cell).ok()) return cell;
-  double real = 0;
-  // An overflow is no infinity.
-  if (column.kind != kReal || !absl::SimpleAtod(cell, &real) ||
-      (std::isinf(real) && std::ranges::any_of(cell, absl::ascii_isdigit)))
-    return JsonQuoted(cell);
-  std::string json;
-  schema::AppendReal(real, &json);
-  return json;
+absl::StatusOr<std::optional<PartEncoder>> LoadPart(
+    Session& session, const std::string& topic, SchemaCache::Part part,
+    const std::string& choice, const std::string& message) {
+  if (choice.empty()) {
+    if (message.empty()) return std::nullopt;
+    return UsageError("a message needs a schema",
+                      "add --schema latest, or --key-schema latest");
+  }
+  const std::string subject =
+      topic + (part == SchemaCache::Part::kKey ? "-key" : "-value");
+  const size_t colon = choice.rfind(':');
+  const std::string registering =
+      absl::StrCat("barnabas schema register ", subject, " FILE");
+  const absl::StatusOr<int32_t> version =
+      ParseSchemaVersion(choice.substr(colon + 1));
+  if (!version.ok())
+    return WithHint(
+        version.status(),
+        "use latest, a number or SUBJECT:latest; a file needs " + registering);
+  ASSIGN_OR_RETURN(const auto admin, ConnectSchemas(session));
+  absl::StatusOr<PartEncoder> encoder = PartEncoder::Load(
+      *admin, part,
+      colon == std::string::npos ? subject : choice.substr(0, colon), *version,
+      message);
+  if (CodeOf(encoder.status()) == ErrorCode::kUnknownSubject &&
+      colon == std::string::npos)
+    return WithHint(encoder.status(), registering);
+  RETURN_IF_ERROR(encoder.status());
+  return std::optional(*std::move(encoder));
 }
 
 }  // namespace
@@ -74,95 +78,39 @@ void AddEncodeFlags(EncodeFlags* flags, std::vector<Flag>* table) {
         .set = SetText(&flags->key_message)}});
 }
 
-absl::StatusOr<RecordEncoder::Part> RecordEncoder::LoadPart(
-    Session& session, const std::string& subject, const std::string& choice,
-    const std::string& message) {
-  if (choice.empty()) {
-    if (message.empty()) return Part();
-    return UsageError("a message needs a schema",
-                      "add --schema latest, or --key-schema latest");
-  }
-  const size_t colon = choice.rfind(':');
-  const std::string registering =
-      absl::StrCat("barnabas schema register ", subject, " FILE");
-  const absl::StatusOr<int32_t> version =
-      ParseSchemaVersion(choice.substr(colon + 1));
-  if (!version.ok())
-    return WithHint(
-        version.status(),
-        "use latest, a number or SUBJECT:latest; a file needs " + registering);
-  v1::GetSchemaRequest request;
-  request.set_subject(
-      ToUtf8(colon == std::string::npos ? subject : choice.substr(0, colon)));
-  request.set_version(*version);
-  ASSIGN_OR_RETURN(const auto admin, ConnectSchemas(session));
-  absl::StatusOr<SchemaCache::Registered> found = FetchSchema(*admin, request);
-  if (CodeOf(found.status()) == ErrorCode::kUnknownSubject &&
-      colon == std::string::npos)
-    return WithHint(found.status(), registering);
-  RETURN_IF_ERROR(found.status());
-  ASSIGN_OR_RETURN(const auto* const codec, found->parsed->CodecNamed(message));
-  return Part{std::move(found->parsed), codec,
-              record::SchemaIdPrefix(found->version.id()) + codec->Indexes()};
-}
-
 absl::Status RecordEncoder::Load(Session& session, const std::string& topic,
                                  const EncodeFlags& flags, bool csv) {
-  ASSIGN_OR_RETURN(key_, LoadPart(session, topic + "-key", flags.key_schema,
-                                  flags.key_message));
-  ASSIGN_OR_RETURN(
-      value_, LoadPart(session, topic + "-value", flags.schema, flags.message));
-  if (!csv || value_.codec == nullptr) return absl::OkStatus();
-  for (const schema::Column& each : value_.codec->Columns())
-    columns_[each.name] = each;
+  ASSIGN_OR_RETURN(key_, LoadPart(session, topic, SchemaCache::Part::kKey,
+                                  flags.key_schema, flags.key_message));
+  ASSIGN_OR_RETURN(value_, LoadPart(session, topic, SchemaCache::Part::kValue,
+                                    flags.schema, flags.message));
+  csv_ = csv;
+  // Only Protobuf stores a null of JSON as zero.
+  if (value_.has_value() && (csv || !value_->codec().MessageName().empty())) {
+    columns_ = std::make_shared<SchemaColumns>(
+        value_->codec(), [&session](const std::string& warning) {
+          session.WarnDespiteQuiet(warning);
+        });
+  }
   return absl::OkStatus();
 }
 
 bool RecordEncoder::Skips(const FormatRecord& record) const {
-  return value_.codec != nullptr && !record.key.has_value() &&
+  return value_.has_value() && !record.key.has_value() &&
          record.value.has_value() &&
          absl::StripAsciiWhitespace(*record.value).empty();
 }
 
-absl::StatusOr<std::string> RecordEncoder::TypedRow(
-    const std::string& row) const {
-  std::string typed = "{";
-  RETURN_IF_ERROR(
-      ForEachJsonItem(row, [&](const std::string& name, std::string_view json) {
-        absl::StrAppend(&typed, typed.size() == 1 ? "" : ",", JsonQuoted(name),
-                        ":");
-        const auto column = columns_.find(name);
-        typed += column == columns_.end() || json == "null"
-                     ? std::string(json)
-                     : TypedCell(column->second, PlainJson(json));
-        return absl::OkStatus();
-      }));
-  return typed + "}";
-}
-
 absl::Status RecordEncoder::Encode(FormatRecord* record) const {
-  if (!columns_.empty() && record->value.has_value()) {
-    ASSIGN_OR_RETURN(record->value, TypedRow(*record->value));
+  if (columns_ != nullptr && record->value.has_value()) {
+    if (csv_) {
+      ASSIGN_OR_RETURN(record->value, columns_->ConvertRow(*record->value));
+    } else {
+      RETURN_IF_ERROR(columns_->CheckDocument(*record->value));
+    }
   }
-  for (const bool key : {true, false}) {
-    const Part& part = key ? key_ : value_;
-    std::optional<std::string>& text = key ? record->key : record->value;
-    if (part.codec == nullptr || !text.has_value()) continue;
-    std::string bytes = part.frame;
-    const absl::Status status = part.codec->Encode(*text, &bytes);
-    if (!status.ok() && !key) return status;
-    // A key is usually typed without quotes.
-    if (!status.ok() &&
-        !part.codec->Encode(JsonQuoted(*text), &(bytes = part.frame)).ok())
-      return WithContext(status, "key");
-    text = std::move(bytes);
-    // Readers would prefer the header of a copied record to the new frame.
-    std::erase_if(record->headers, [key](const auto& header) {
-      return header.first ==
-             (key ? record::kKeySchemaHeader : record::kValueSchemaHeader);
-    });
-  }
-  return absl::OkStatus();
+  if (key_.has_value()) RETURN_IF_ERROR(key_->Encode(record));
+  return value_.has_value() ? value_->Encode(record) : absl::OkStatus();
 }
 
 void AddDecodeFlags(DecodeFlags* flags, std::vector<Flag>* table) {

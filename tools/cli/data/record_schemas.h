@@ -4,8 +4,8 @@
 #define BARNABAS_TOOLS_CLI_DATA_RECORD_SCHEMAS_H_
 
 #include <cstdint>
-#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,8 +13,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/consumer/consumer.h"
+#include "tools/cli/data/schema_columns.h"
 #include "tools/cli/formats/record_format.h"
 #include "tools/cli/frame/session.h"
+#include "tools/cli/records/part_encoder.h"
 #include "tools/cli/records/schema_cache.h"
 #include "tools/cli/schema/schema_files.h"
 
@@ -39,22 +41,11 @@ class RecordEncoder {
   absl::Status Encode(FormatRecord* record) const;
 
  private:
-  struct Part {
-    std::shared_ptr<schema::ParsedSchema> parsed;
-    const schema::ValueCodec* codec = nullptr;
-    std::string frame;
-  };
-  static absl::StatusOr<Part> LoadPart(Session& session,
-                                       const std::string& subject,
-                                       const std::string& choice,
-                                       const std::string& message);
-
-  absl::StatusOr<std::string> TypedRow(const std::string& row) const;
-
-  Part key_;
-  Part value_;
-  // By name, if the input is CSV.
-  std::map<std::string, schema::Column> columns_;
+  std::optional<PartEncoder> key_;
+  std::optional<PartEncoder> value_;
+  bool csv_ = false;
+  // It is null if the values need neither a conversion nor a check.
+  std::shared_ptr<SchemaColumns> columns_;
 };
 
 struct DecodeFlags {

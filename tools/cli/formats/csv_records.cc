@@ -82,6 +82,15 @@ size_t GuessHeader(const std::vector<CsvRow>& rows) {
   return header;
 }
 
+bool IsMostlyPadded(const std::vector<CsvRow>& rows) {
+  int64_t padded = 0;
+  int64_t others = 0;
+  for (const CsvRow& row : rows) {
+    if (!row.IsBlank() && row.width > 1) ++(row.padded ? padded : others);
+  }
+  return padded > 0 && padded >= others;
+}
+
 int64_t FilledCells(const CsvRow& row) {
   return std::count_if(row.cells.begin(), row.cells.end(),
                        [](const std::string& cell) { return !cell.empty(); });
@@ -175,12 +184,16 @@ absl::StatusOr<std::optional<CsvRecords>> CsvRecords::Begin(
       1, options.header_line.value_or(0) + (guessing ? kSampleRows : 0));
   const char separator = options.separator.value_or(
       declared ? sample[4] : GuessSeparator(sample, whole, rows_max));
-  std::vector<CsvRow> rows =
-      LeadingCsvRows(sample, whole, CsvSplitter(separator), rows_max);
+  CsvSplitter splitter(separator);
+  std::vector<CsvRow> rows = LeadingCsvRows(sample, whole, splitter, rows_max);
   if (rows.size() < rows_max && !complete) return std::nullopt;
+  if (options.trims_padding && IsMostlyPadded(rows)) {
+    splitter.TrimSpaces();
+    rows = LeadingCsvRows(sample, whole, splitter, rows_max);
+  }
   if (declared && !rows.empty()) rows.front() = {};
   if (!options.names.empty() && !options.header_line.has_value()) {
-    CsvRecords records(separator,
+    CsvRecords records(splitter,
                        {.line = declared ? 1 : 0, .cells = options.names});
     RETURN_IF_ERROR(records.NameColumns(options));
     records.ExamineSample(rows, /*header_guessed=*/false);
@@ -194,7 +207,7 @@ absl::StatusOr<std::optional<CsvRecords>> CsvRecords::Begin(
   }
   if (header == rows.end()) {
     if (whole && text.find_first_not_of("\r\n") == std::string_view::npos) {
-      return CsvRecords(separator, {});
+      return CsvRecords(splitter, {});
     }
     return UsageError("no header was found at the start of the CSV",
                       kHeaderHint);
@@ -217,7 +230,7 @@ absl::StatusOr<std::optional<CsvRecords>> CsvRecords::Begin(
   }
   const bool titled = !std::all_of(
       rows.begin(), header, [](const CsvRow& row) { return row.IsBlank(); });
-  CsvRecords records(separator, *header);
+  CsvRecords records(splitter, *header);
   if (titled && !options.header_line.has_value()) {
     records.notices_.push_back(
         absl::StrCat(place,

@@ -44,6 +44,9 @@ struct CsvOptions {
   // the rows so far have any other cell.
   bool typed = false;
   std::set<std::string> text_columns = {};
+  // Drops the spaces around all cells if at least half of the first rows are
+  // padded, as in "1, tea, 2.50".
+  bool trims_padding = false;
 
   bool operator==(const CsvOptions&) const = default;
 };
@@ -75,8 +78,8 @@ class CsvRecords {
     bool numeric = false;
   };
 
-  CsvRecords(char separator, CsvRow header)
-      : splitter_(separator), header_(std::move(header)) {}
+  CsvRecords(CsvSplitter splitter, CsvRow header)
+      : splitter_(std::move(splitter)), header_(std::move(header)) {}
 
   absl::Status NameColumns(const CsvOptions& options);
   // Finds the columns of text, and warns if the header looks like data.

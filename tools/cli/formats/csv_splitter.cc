@@ -12,7 +12,8 @@ std::optional<CsvRow> CsvSplitter::Next(std::string_view* text, bool at_end) {
   while (!text->empty()) {
     const char c = text->front();
     text->remove_prefix(1);
-    const bool second_half = std::exchange(last_, c) == '\r' && c == '\n';
+    const char before = std::exchange(last_, c);
+    const bool second_half = before == '\r' && c == '\n';
     if (second_half && state_ != State::kQuoted) continue;
     if ((c == '\r' || c == '\n') && !second_half) ++line_;
     if (++row_bytes_ > kBatchBytesMax && row_.fault.ok()) {
@@ -21,14 +22,17 @@ std::optional<CsvRow> CsvSplitter::Next(std::string_view* text, bool at_end) {
           absl::StrCat("the row has no end within ", kBatchBytesMax, " bytes"),
           "look for a quote that is not closed");
     }
-    if (Take(c)) return EndRow();
+    if (state_ == State::kCellStart && before == separator_ &&
+        c != separator_ && c != '\r' && c != '\n')
+      (c == ' ' ? has_spaced_cell_ : has_unspaced_cell_) = true;
+    if (Take(c)) return EndRow(before);
   }
   if (!at_end || row_bytes_ == 0) return std::nullopt;
   if (state_ == State::kQuoted) {
     row_.fault = OpenQuote(line_ - (last_ == '\n' || last_ == '\r' ? 1 : 0));
   }
   row_.has_line_end = false;
-  return EndRow();
+  return EndRow(last_);
 }
 
 absl::Status CsvSplitter::OpenQuote(int64_t last_line) const {
@@ -46,6 +50,7 @@ bool CsvSplitter::Take(char c) {
   if (state_ == State::kQuoted) {
     if (c == '"') {
       state_ = State::kAfterQuote;
+      quoted_bytes_ = cell_.size();
       return false;
     }
   } else if (c == '\r' || c == '\n') {
@@ -70,6 +75,8 @@ bool CsvSplitter::Take(char c) {
       row_.fault = OpenQuote(line_);
     }
     state_ = State::kPlain;
+  } else if (trims_) {
+    return false;
   }
   if (row_.fault.ok()) cell_.push_back(c);
   return false;
@@ -83,6 +90,9 @@ void CsvSplitter::EndCell() {
         absl::StrCat("the row has more than ", kCsvColumnsMax, " cells"),
         "check that this is CSV with one row in each line");
   }
+  while (trims_ && cell_.size() > quoted_bytes_ && cell_.back() == ' ')
+    cell_.pop_back();
+  quoted_bytes_ = 0;
   if (!cell_.empty() && row_.fault.ok()) {
     row_.cells.resize(row_.width);
     row_.cells.back().swap(cell_);
@@ -90,8 +100,10 @@ void CsvSplitter::EndCell() {
   cell_.clear();
 }
 
-CsvRow CsvSplitter::EndRow() {
+CsvRow CsvSplitter::EndRow(char last) {
   EndCell();
+  row_.padded = last == ' ' || (has_spaced_cell_ && !has_unspaced_cell_);
+  has_spaced_cell_ = has_unspaced_cell_ = false;
   if (!row_.fault.ok()) row_.cells.clear();
   row_bytes_ = 0;
   return std::exchange(row_, CsvRow{.line = line_});

@@ -3,8 +3,9 @@
 //
 // A row ends with a line feed, a carriage return or both. A cell in double
 // quotes may contain separators and line ends, and "" for a quote. Spaces
-// before the opening quote are dropped; all other text is kept. The text may
-// arrive in pieces of any size, and each byte is read once.
+// before the opening quote are dropped; all other text is kept, unless the
+// caller asks for TrimSpaces. The text may arrive in pieces of any size, and
+// each byte is read once.
 //
 // A faulty row is returned with its error and without cells. Use an object on
 // one thread at a time.
@@ -37,6 +38,9 @@ struct CsvRow {
   absl::Status fault = {};
   // False if the text ends within this row.
   bool has_line_end = true;
+  // Whether a space follows each separator before a cell with text, or ends the
+  // row.
+  bool padded = false;
 
   bool IsBlank() const { return cells.empty() && fault.ok(); }
 };
@@ -46,6 +50,9 @@ class CsvSplitter {
   // With `comments`, a line that begins with '#' is a blank row.
   explicit CsvSplitter(char separator, bool comments = false)
       : separator_(separator), comments_(comments) {}
+
+  // Drops the spaces around each cell, but not those within its quotes.
+  void TrimSpaces() { trims_ = true; }
 
   // Removes the bytes of the next row from `text` and returns the row. Returns
   // nullopt if `text` has ended before. `at_end` means that no text follows.
@@ -58,12 +65,19 @@ class CsvSplitter {
   bool Take(char c);
   absl::Status OpenQuote(int64_t last_line) const;
   void EndCell();
-  CsvRow EndRow();
+  // `last` is the character before the end of the line.
+  CsvRow EndRow(char last);
 
   const char separator_;
   const bool comments_;
 
+  bool trims_ = false;
   State state_ = State::kCellStart;
+  // The size of `cell_` at its last quote.
+  size_t quoted_bytes_ = 0;
+  // What has followed the separators of this row so far.
+  bool has_spaced_cell_ = false;
+  bool has_unspaced_cell_ = false;
   CsvRow row_;
   std::string cell_;
   int64_t row_bytes_ = 0;

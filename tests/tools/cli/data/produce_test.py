@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import unittest
@@ -10,6 +11,7 @@ import zlib
 
 from harness import commands, dev_cluster
 from harness.commands import run
+from harness.sql_topics import consume, produce
 
 Done = subprocess.CompletedProcess[str]
 
@@ -210,6 +212,106 @@ class FormatTest(ProduceTest):
         self.assertCountEqual(
             [f'{key} {zlib.crc32(key.encode()) % 7}' for key in keys],
             done.stdout.splitlines())
+
+
+class SchemaTest(ProduceTest):
+
+    READING = """syntax = "proto3"; enum Sky { CLEAR = 0; RAIN = 1; }
+        message Reading { string station_name = 1; double celsius = 2;
+          sint64 n = 3; bool ok = 4; Sky sky = 5; optional int32 wind = 6;
+          repeated int32 all = 7; }"""
+    HEADER = 'station_name,celsius,n,ok,sky,wind,all\n'
+
+    def register(self, subject: str, text: str, kind: str = 'avsc') -> bytes:
+        """Returns the frame of the schema. TOPIC in `subject` is replaced."""
+        pathlib.Path(f'schema.{kind}').write_text(text)
+        [result] = commands.ask(
+            f'schema register {subject.replace("TOPIC", self.topic)} '
+            f'schema.{kind}')['results']
+        return int(result['id']).to_bytes(5, 'big')
+
+    def load(self, data: str, flags: str = '-f csv') -> tuple[str, str]:
+        """Returns the warnings, and the new records as "KEY|VALUE"."""
+        done = run(f'barnabas produce {self.topic} -p 0 -q --schema latest '
+                   f"{flags} --output-format '%o\\n'", feed=data)
+        return done.stderr, run(
+            f'barnabas consume {self.topic} -p 0 -o {done.stdout.split()[0]} '
+            r"-e --decode -f '%k|%v\n'").stdout
+
+    def test_each_field_that_becomes_zero_is_named_once(self) -> None:
+        self.create('-p 1')
+        self.register('TOPIC-value', self.READING, 'proto')
+        for data, flags in (
+                (self.HEADER + 'a,,,,,,\n,, ,,,,[]\n', '-f csv'),
+                (self.HEADER + 'a,,,,,,\n', '-f csv --typed'),
+                ('station_name,wind\na,1\nb,2\n', '-f csv'),
+                ('{"celsius":null,"n":null,"ok":null,"sky":null,"wind":null}',
+                 '')):
+            self.assertCountEqual(
+                [('celsius', '0.0'), ('n', '0'), ('ok', 'false'),
+                 ('sky', '"CLEAR"')],
+                re.findall(r'field (\w+) is stored as (\S+)',
+                           self.load(data, flags)[0]), data)
+        self.assertEqual('', self.load(self.HEADER + ',0,0,false,CLEAR,,\n')[0])
+
+    def test_irregular_files_give_the_records_of_a_clean_one(self) -> None:
+        self.create('-p 1')
+        self.register('TOPIC-value', self.READING, 'proto')
+        flags = '-f csv --key-column n'
+        clean = self.HEADER + 'a b,1.5,7,true,RAIN,,[1]\n" c ",2,8,no,RAIN,3,\n'
+        expected = self.load(clean, flags)
+        self.assertIn('8|{"station_name":" c ",', expected[1])
+        rows = clean.removeprefix(self.HEADER)
+        for data in (self.HEADER.upper() + rows,
+                     'Station Name,Celsius,N,Ok,Sky,Wind,All\n' + rows,
+                     clean.replace('station_name', 'stationName'),
+                     clean.replace(',', ', '), clean.replace(',', ' ; '),
+                     clean.replace('\n', ' \r\n'),
+                     self.HEADER + rows.replace(',', ', '),
+                     clean.replace('true,RAIN', ' true , RAIN')):
+            self.assertEqual(expected, self.load(data, flags), data)
+
+    def test_spaces_and_names_that_matter_are_kept(self) -> None:
+        self.create('-p 1')
+        self.register('TOPIC-value', json.dumps({
+            'type': 'record', 'name': 'R', 'fields': [
+                {'name': name, 'type': ['null', 'string']}
+                for name in ('id', 'ID', 'text')]}))
+        self.assertEqual(
+            ('', '|{"id":"a","ID":null,"text":" b"}\n'
+                 '|{"id":"c","ID":null,"text":"d"}\n'),
+            self.load('id,TEXT\na, b\nc,d\n'))
+        for header, error in (('Id,text', 'fits several fields'),
+                              ('TEXT,text', 'TEXT: R has no such field')):
+            self.assert_refused(self.produce(
+                header + '\na,b\n', 'in -f csv --schema latest'), error)
+
+    def test_only_keys_of_the_topic_are_decoded_or_reported(self) -> None:
+        self.create('-p 1')
+        value = self.register('TOPIC-value', '"int"')
+        foreign = self.register('TOPIC-key.other', '"long"')
+        own = self.register('TOPIC-key', '"string"')
+        stored = [value + b'\x31\x2d\0', foreign + b'\x81\x82\3',
+                  foreign + b'\x81', b'\0\1\0\0\0{ }']
+        produce(self.topic, [{'key': key, 'value': value + b'\2'} for key in (
+            *stored, own + b'\4ab', foreign + b'\2')])
+
+        def keys() -> list[object]:
+            return [each['key'] for each in consume(self.topic, '--decode')]
+
+        self.assertEqual(
+            [each['key'] for each in consume(self.topic)[:4]] + ['"ab"', '1'],
+            keys())
+        run(f'barnabas schema delete {self.topic}-key --yes')
+        self.assertEqual('"ab"', keys()[4])
+        run(f'barnabas topic alter {self.topic} '
+            f'-c schema.subjects={self.topic}-key.other')
+        done = run(f'barnabas consume {self.topic} -o start -e --decode '
+                   "-f '%k{hex} '", check=False)
+        self.assertEqual(b'-24705'.hex(), done.stdout.split()[1])
+        self.assertIn('at offset 2 cannot be decoded: key', done.stderr)
+        run(f'barnabas topic alter {self.topic} -c schema.validation=value')
+        self.assertNotIn('-24705', keys())
 
 
 if __name__ == '__main__':
