@@ -13,6 +13,7 @@ import unittest
 
 from harness import commands, dev_cluster, rotation
 from harness.commands import PATIENCE_S, ask, run, wait_for
+from harness.sql_topics import produce
 
 EXAMPLE = os.path.abspath(sys.argv[4])
 # A command that begins, and ends when the test lets it.
@@ -232,6 +233,35 @@ class QueueCommandsTest(unittest.TestCase):
         self.assertFalse(os.path.exists('injected'))
         self.assertEqual(self.letters()[0]['reason'], text)
         self.assertNotIn('\x1b', run('barnabas queue dead $N -o wide').stdout)
+
+    def test_decode_runs_only_jobs_that_have_their_schema(self):
+        self.create(0, '--deliveries 2 --backoff 0')
+        pathlib.Path('text.avsc').write_text('"string"')
+        [version] = ask('schema register $N-value text.avsc')['results']
+        frame = int(version['id']).to_bytes(5, 'big')
+        produce(self.name, [
+            {'key': frame + b'\2k', 'value': frame + b'\2v'},
+            {'key': frame + b'\4ab', 'value': None}, {'value': frame + b'\4v'},
+            {'value': 'plain'}, {'value': b'\0\1\0\0\0\2v'}])
+        received = json.loads(self.fails(
+            'queue receive $N -n 5 --decode -o json', 1,
+            'offset 2 is leased, but cannot be decoded').stdout)['deliveries']
+        self.assertEqual(
+            [('"k"', '"v"', False), ((frame + b'\4ab').decode(), None, False),
+             (None, 'plain', True)],
+            [(each['key'], each['value'], 'decodeError' in each)
+             for each in (*received[:2], received[3])])
+        run(['barnabas', 'queue', 'settle', self.name, 'return',
+             *(each['token'] for each in received)])
+        self.assertEqual(['|', '"k"|"v"'], sorted(run(
+            'barnabas queue work $N -e --decode -- '
+            """sh -c 'echo "$BARNABAS_JOB_KEY|$(cat)"'""").stdout.split(),
+                                                  key=len))
+        letters = sorted(self.letters(), key=lambda each: each['offset'])
+        self.assertEqual(
+            [('rejected', 1), ('rejected', 1), ('released', 2)],
+            [(each['cause'], each['deliveryCount']) for each in letters])
+        self.assertIn('no schema id', letters[1]['reason'])
 
     def test_failed_jobs_are_retried_and_redriven(self):
         self.create(20, '--deliveries 2 --backoff 0', partitions=3)

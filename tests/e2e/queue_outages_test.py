@@ -12,6 +12,7 @@ import unittest
 
 from harness import dev_cluster, kafka_connection
 from harness.commands import PATIENCE_S, ask, run, wait_for
+from harness.sql_topics import produce
 
 REJECT = "barnabas queue work $N -j 4 -e -- sh -c 'exit 65'"
 
@@ -109,6 +110,36 @@ class QueueOutagesTest(unittest.TestCase):
         run('barnabas queue redrive $N --republish')
         self.assertEqual(self.work(), [1, 2, 3, 4, 5])
         self.assertEqual(self.health(), [])
+
+    def test_an_outage_of_the_registry_uses_no_delivery(self):
+        self.create(1, '--deliveries 1')
+        self.assertEqual(self.work(), [1])
+        pathlib.Path('number.avsc').write_text('"long"')
+        [version] = ask('schema register $N-value number.avsc')['results']
+        frame = int(version['id']).to_bytes(5, 'big')
+        # Only a controller can tell that the id of this key is a foreign one.
+        produce(self.name, [{'key': frame + b'abc', 'value': frame + b'\4'}])
+        work = ('queue work $N -e --decode --lease 1s --timeout 1s -- '
+                "sh -c 'echo $BARNABAS_JOB_DELIVERY_COUNT $(cat)'")
+
+        def waiting_worker():
+            worker = self.spawn(work)
+            self.assertTrue(any('cannot be fetched' in line
+                                for line in worker.stderr))
+            return worker
+
+        run('barnabas dev kill 1 --pause')
+        try:
+            self.assertIn('the records are back in the queue', run(
+                'barnabas queue receive $N --decode --wait 1s --timeout 1s',
+                check=False).stderr)
+            worker = waiting_worker()
+            worker.terminate()
+            self.assertEqual(worker.wait(PATIENCE_S), 0)
+            worker = waiting_worker()
+        finally:
+            run('barnabas dev resume 1')
+        self.assertEqual(worker.communicate(timeout=PATIENCE_S)[0], '1 2\n')
 
     def test_health_reports_trimmed_jobs(self):
         self.create(3)

@@ -28,9 +28,10 @@ HeaderList HeaderListOf(const v1::Record& record) {
   return headers;
 }
 
-std::vector<std::string> JobVariables(std::vector<std::string> inherited,
-                                      const std::string& queue,
-                                      const client::QueueJob& job) {
+std::vector<std::string> JobVariables(
+    std::vector<std::string> inherited, const std::string& queue,
+    const client::QueueJob& job,
+    const std::optional<std::string>& decoded_key) {
   std::vector<std::string> variables = std::move(inherited);
   std::erase_if(variables, [](const std::string& variable) {
     return variable.starts_with(kJobPrefix);
@@ -52,7 +53,7 @@ std::vector<std::string> JobVariables(std::vector<std::string> inherited,
   add("TIMESTAMP_MS", absl::StrCat(record.timestamp_ms()));
   add("DELIVERY_COUNT", absl::StrCat(job.delivery_count()));
   if (record.has_key()) {
-    add("KEY", record.key());
+    add("KEY", decoded_key.value_or(record.key()));
     add("KEY_BASE64", absl::Base64Escape(record.key()));
   }
   add("HEADERS", ToJson(HeadersTree(HeaderListOf(record)), /*pretty=*/false));

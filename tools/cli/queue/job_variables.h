@@ -7,6 +7,7 @@
 #define BARNABAS_TOOLS_CLI_QUEUE_JOB_VARIABLES_H_
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,10 +23,12 @@ inline constexpr size_t kJobVariableBytesMax = 16 * size_t{1024};
 HeaderList HeaderListOf(const v1::Record& record);
 
 // Returns `inherited` with the variables of this delivery, as NAME=VALUE.
-// Inherited variables about another record are removed.
-std::vector<std::string> JobVariables(std::vector<std::string> inherited,
-                                      const std::string& queue,
-                                      const client::QueueJob& job);
+// Inherited variables about another record are removed. `decoded_key` replaces
+// the stored key in KEY, but not in KEY_BASE64.
+std::vector<std::string> JobVariables(
+    std::vector<std::string> inherited, const std::string& queue,
+    const client::QueueJob& job,
+    const std::optional<std::string>& decoded_key = std::nullopt);
 
 }  // namespace barnabas::cli
 

@@ -25,6 +25,7 @@
 #include "tools/cli/output/units.h"
 #include "tools/cli/queue/commands.h"
 #include "tools/cli/queue/dead_letters.h"
+#include "tools/cli/queue/job_decoder.h"
 #include "tools/cli/queue/job_variables.h"
 #include "tools/cli/queue/redrive.h"
 
@@ -65,6 +66,7 @@ struct ReceiveFlags {
   int64_t count = 1;
   absl::Duration wait = absl::Seconds(5);
   std::optional<absl::Duration> lease;
+  bool decode = false;
 };
 
 Table EmptyDeliveryTable() {
@@ -76,6 +78,42 @@ Table EmptyDeliveryTable() {
            {"KEY"},
            {"VALUE"}},
           {}};
+}
+
+// Gives all deliveries back uncounted, and returns `cause` with the outcome.
+absl::Status ReturnDeliveries(client::QueueAdmin& queues,
+                              const std::string& queue,
+                              const v1::ReceiveResponse& received,
+                              const absl::Status& cause) {
+  v1::SettleRequest request;
+  request.set_queue(queue);
+  for (const v1::Delivery& one : received.deliveries()) {
+    v1::Settlement& settlement = *request.add_settlements();
+    settlement.set_token(one.token());
+    settlement.set_action(v1::SETTLE_ACTION_RETURN);
+  }
+  const auto reply = queues.Settle(request);
+  absl::Status returned = reply.status();
+  for (int i = 0; reply.ok() && i < reply->results_size(); ++i)
+    returned.Update(FromProto(reply->results(i).error()));
+  return WithPrefix(
+      cause, returned.ok()
+                 ? "the records are back in the queue"
+                 : absl::StrCat("the records come back when their leases "
+                                "expire, because returning them failed (",
+                                returned.message(), ")"));
+}
+
+// Returns an element for each delivery.
+absl::StatusOr<std::vector<JobDecoder::Decoded>> DecodeDeliveries(
+    const client::ClientOptions& options, const v1::ReceiveResponse& received) {
+  JobDecoder decoder(options);
+  std::vector<JobDecoder::Decoded> all;
+  for (const v1::Delivery& one : received.deliveries()) {
+    ASSIGN_OR_RETURN(auto decoded, decoder.Decode(one.topic(), one.record()));
+    all.push_back(std::move(decoded));
+  }
+  return all;
 }
 
 absl::Status ReceiveRecords(Session& session, const ReceiveFlags& flags) {
@@ -91,15 +129,22 @@ absl::Status ReceiveRecords(Session& session, const ReceiveFlags& flags) {
   request.set_wait_ms(MillisecondsOf(flags.wait));
   request.set_lease_ms(MillisecondsOf(flags.lease));
   request.set_worker_name("barnabas queue receive");
-  ASSIGN_OR_RETURN(const auto reply,
-                   client::QueueAdmin(options).Receive(request));
+  client::QueueAdmin queues(options);
+  ASSIGN_OR_RETURN(const auto reply, queues.Receive(request));
+  const absl::StatusOr<std::vector<JobDecoder::Decoded>> decoded =
+      flags.decode ? DecodeDeliveries(options, reply)
+                   : std::vector<JobDecoder::Decoded>(reply.deliveries_size());
+  if (!decoded.ok())
+    return ReturnDeliveries(queues, flags.queue, reply, decoded.status());
   Table table = EmptyDeliveryTable();
   Tree items = Tree::List();
+  absl::Status first_fault;
   for (const v1::Delivery& one : reply.deliveries()) {
     const v1::Record& record = one.record();
+    const JobDecoder::Decoded& json = (*decoded)[items.items.size()];
     RecordContent content;
-    if (record.has_key()) content.key = record.key();
-    if (record.has_value()) content.value = record.value();
+    if (record.has_key()) content.key = json.key.value_or(record.key());
+    if (record.has_value()) content.value = json.value.value_or(record.value());
     content.headers = HeaderListOf(record);
     table.rows.push_back(
         {one.token(), one.topic(), absl::StrCat(one.partition()),
@@ -115,6 +160,15 @@ absl::Status ReceiveRecords(Session& session, const ReceiveFlags& flags) {
         .Add("lastDelivery", Tree::Bool(one.last_delivery()))
         .Add("leaseMs", Tree::Number(one.lease_ms()));
     content.AddTo(&item);
+    if (json.fault.ok()) continue;
+    item.Add("decodeError", Tree::Text(ToUtf8(AsStd(json.fault.message()))));
+    const absl::Status fault = WithPrefix(
+        json.fault,
+        absl::StrCat(PartitionLabel({one.topic(), one.partition()}), " offset ",
+                     record.offset(), " is leased, but cannot be decoded"));
+    if (!first_fault.ok())
+      session.WarnDespiteQuiet(std::string(fault.message()));
+    first_fault.Update(fault);
   }
   RETURN_IF_ERROR(
       session.Print({Tree::Object().Add("deliveries", std::move(items)),
@@ -127,7 +181,10 @@ absl::Status ReceiveRecords(Session& session, const ReceiveFlags& flags) {
     if (reply.deliveries().empty()) return error;
     session.WarnOnce(std::string(error.message()));
   }
-  return absl::OkStatus();
+  if (first_fault.ok()) return first_fault;
+  // The exit code of an unknown schema would mean that the queue is missing.
+  return MakeError(ErrorCode::kInvalidRecord, AsStd(first_fault.message()),
+                   HintOf(first_fault));
 }
 
 struct SettleFlags {
@@ -363,6 +420,11 @@ Command QueueReceive() {
       "partition. Acknowledge them by giving their tokens to `queue settle`.\n"
       "Otherwise, they are delivered again when their leases expire.\n"
       "-o json prints the whole records, and -o name prints only the tokens.\n"
+      "With --decode, a record that cannot be decoded is printed as stored, "
+      "with\n"
+      "\"decodeError\" in JSON, and the exit code is 1. If the registry does "
+      "not\n"
+      "answer, the records are returned without counting the delivery.\n"
       "Example: barnabas queue receive emails -n 10 --lease 5m -o jsonl";
   command.flags = {
       {.names = "-n,--count",
@@ -376,7 +438,10 @@ Command QueueReceive() {
       {.names = "--lease",
        .value = "TIME",
        .help = "Length of the leases; default: the setting of the queue.",
-       .set = SetQueueTime(&flags->lease, client::kQueueLeaseMin)}};
+       .set = SetQueueTime(&flags->lease, client::kQueueLeaseMin)},
+      {.names = "--decode",
+       .help = "Print keys and values that have a schema as JSON.",
+       .set = SetSwitch(&flags->decode)}};
   command.arguments = {QueueArgument(&flags->queue)};
   command.run = [flags](Session& session) {
     return ReceiveRecords(session, *flags);

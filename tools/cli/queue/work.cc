@@ -27,6 +27,7 @@
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
 #include "tools/cli/queue/commands.h"
+#include "tools/cli/queue/job_decoder.h"
 #include "tools/cli/queue/job_process.h"
 #include "tools/cli/queue/job_variables.h"
 #include "tools/cli/queue/stop_signal.h"
@@ -39,6 +40,8 @@ namespace {
 constexpr absl::Duration kWorkCheckInterval = absl::Milliseconds(100);
 // The shortest time between two warnings about the cluster.
 constexpr absl::Duration kWorkWarningInterval = absl::Seconds(10);
+// How often a job that waits for its schema tries again.
+constexpr absl::Duration kSchemaRetryInterval = absl::Seconds(1);
 // A longer pause of the other jobs is explained.
 constexpr absl::Duration kIsolationNoticeTime = absl::Seconds(2);
 // Each command needs up to three descriptors, and 1,024 is a common limit.
@@ -49,6 +52,7 @@ struct WorkFlags {
   std::vector<std::string> command;
   int64_t jobs = 1;
   bool until_empty = false;
+  bool decode = false;
   bool no_isolation = false;
   bool returns_on_stop = false;
   std::optional<absl::Duration> lease;
@@ -80,7 +84,8 @@ class WorkRun {
                  .time_limit = flags_.time_limit,
                  .cancelled = &cancelled_,
                  .find_reach = [stop] { return stop->FindReach(); }},
-        queues_(client) {
+        queues_(client),
+        decoder_(client) {
     if (flags_.returns_on_stop) command_.stopped = client::Settlement::Return();
     for (char** each = environ; *each != nullptr; ++each)
       inherited_.emplace_back(*each);
@@ -157,8 +162,10 @@ class WorkRun {
 
   client::Settlement Handle(const client::QueueJob& job) {
     if (!CheckOutput()) return client::Settlement::Return();
-    absl::StatusOr<client::Settlement> result = RunJob(
-        command_, JobVariables(inherited_, flags_.queue, job), job.value());
+    const std::optional<JobDecoder::Decoded> decoded =
+        flags_.decode ? AwaitDecoded(job) : JobDecoder::Decoded();
+    if (!decoded.has_value()) return client::Settlement::Return();
+    absl::StatusOr<client::Settlement> result = RunDecoded(job, *decoded);
     if (!result.ok()) {
       Fail(result.status());
       return client::Settlement::Return();
@@ -180,6 +187,45 @@ class WorkRun {
     return *std::move(result);
   }
 
+  // Keeps the job, and therefore its lease, until the registry answers. The
+  // result is absent if the worker stops or the lease is lost before that.
+  std::optional<JobDecoder::Decoded> AwaitDecoded(const client::QueueJob& job) {
+    while (!job.lease_lost()) {
+      auto decoded = decoder_.Decode(job.topic(), job.record());
+      if (session_.interrupt().Raised()) {
+        Fail(absl::OkStatus());
+        break;
+      }
+      if (decoded.ok()) return *std::move(decoded);
+      const absl::Status failure =
+          WithPrefix(decoded.status(), RecordLabel(job));
+      if (client::IsTemporaryQueueError(failure)) {
+        Warn(failure);
+      } else {
+        Fail(failure);
+      }
+      if (AwaitWorker().WaitFor(kSchemaRetryInterval)) break;
+    }
+    return std::nullopt;
+  }
+
+  // The command does not run for a record that cannot be decoded.
+  absl::StatusOr<client::Settlement> RunDecoded(
+      const client::QueueJob& job, const JobDecoder::Decoded& decoded) {
+    if (decoded.fault.ok()) {
+      return RunJob(command_,
+                    JobVariables(inherited_, flags_.queue, job, decoded.key),
+                    decoded.value.has_value() ? *decoded.value : job.value());
+    }
+    session_.WarnOnce("for a job that cannot be decoded, try: " +
+                      HintOf(decoded.fault));
+    std::string reason =
+        absl::StrCat("cannot be decoded: ", decoded.fault.message());
+    if (CodeOf(decoded.fault) == ErrorCode::kUnknownSchema)
+      return client::Settlement::Release(std::nullopt, std::move(reason));
+    return client::Settlement::Reject(std::move(reason));
+  }
+
   // Stops the worker if nobody reads the output, as after `| head`. Each
   // command would get SIGPIPE, and all records would become dead letters.
   bool CheckOutput() {
@@ -190,13 +236,19 @@ class WorkRun {
     return false;
   }
 
-  void Fail(const absl::Status& status) {
-    // A handler may run before Create has returned.
+  // A handler may run before Create has returned.
+  client::QueueWorker& AwaitWorker() {
     const auto created =
         +[](client::QueueWorker** worker) { return *worker != nullptr; };
     const absl::MutexLock lock(&mutex_, absl::Condition(created, &worker_));
+    return *worker_;
+  }
+
+  void Fail(const absl::Status& status) {
+    client::QueueWorker& worker = AwaitWorker();
+    const absl::MutexLock lock(&mutex_);
     failure_.Update(status);
-    worker_->RequestStop();
+    worker.RequestStop();
   }
 
   void WatchSignals(client::QueueWorker& worker) {
@@ -283,6 +335,7 @@ class WorkRun {
   std::vector<std::string> inherited_;
 
   client::QueueAdmin queues_;
+  JobDecoder decoder_;
   absl::Notification ended_;
 
   // Taken before the lock of the worker.
@@ -292,8 +345,8 @@ class WorkRun {
   absl::Duration warned_at_ ABSL_GUARDED_BY(mutex_) = -absl::InfiniteDuration();
 };
 
-// The worker finds other brokers itself, but DescribeQueue goes only to the
-// addresses in the options.
+// The worker finds other brokers itself, but DescribeQueue and the calls for
+// schemas go only to the addresses in the options.
 absl::Status AddAllBrokers(Session& session, client::ClientOptions* options) {
   ASSIGN_OR_RETURN(const auto admin, Connect(session, *options));
   ASSIGN_OR_RETURN(const auto cluster, admin->DescribeCluster());
@@ -316,7 +369,8 @@ absl::Status Work(Session& session, const WorkFlags& flags) {
       flags.command.front(),
       session.world().environment("PATH").value_or("/bin:/usr/bin")));
   ASSIGN_OR_RETURN(auto client, ClientOptionsFor(session));
-  if (flags.until_empty) RETURN_IF_ERROR(AddAllBrokers(session, &client));
+  if (flags.until_empty || flags.decode)
+    RETURN_IF_ERROR(AddAllBrokers(session, &client));
   // If the parent has disabled this signal, exit codes would be discarded.
   std::signal(SIGCHLD, SIG_DFL);
   ASSIGN_OR_RETURN(const auto stop, StopSignal::Create(&session.interrupt()));
@@ -345,6 +399,10 @@ Command QueueWork() {
       "  HEADERS           as JSON\n"
       "  TOMBSTONE         1 if the record has no value\n"
       "  OMITTED           variables left out for a NUL byte or over 16 KiB\n"
+      "With --decode, the value and KEY are JSON, as in `consume --decode`. A\n"
+      "record that cannot be decoded is rejected, or released if its schema "
+      "is\n"
+      "not registered. Jobs wait while the registry does not answer.\n"
       "After SIGINT or SIGTERM, the worker starts no further command, and its\n"
       "exit code is 0. If the command cannot be started, its record is\n"
       "returned without counting the delivery, and the exit code is 126 or "
@@ -358,6 +416,9 @@ Command QueueWork() {
       {.names = "-e,--exit",
        .help = "End when the queue has no unfinished record.",
        .set = SetSwitch(&flags->until_empty)},
+      {.names = "--decode",
+       .help = "Give the command keys and values that have a schema as JSON.",
+       .set = SetSwitch(&flags->decode)},
       {.names = "--time-limit",
        .value = "TIME",
        .help = "End a command after this time, and release its record.",
