@@ -155,6 +155,10 @@ absl::Status ConsoleSite::CallApi(const std::string& name,
     RETURN_IF_ERROR(CheckMayChange());
     return RunRead(principal, [&] { return ProduceRecord(call); });
   }
+  if (name == "encode") {
+    RETURN_IF_ERROR(CheckMayChange());
+    return RunRead(principal, [&] { return EncodeRecord(call); });
+  }
   if (name == "redrive") {
     RETURN_IF_ERROR(CheckMayChange());
     return RunRead(principal, [&] { return RedriveLetters(call); });

@@ -1,4 +1,4 @@
-// The requests /api/records and /api/produce.
+// The requests /api/records, /api/produce and /api/encode.
 //
 // Fields of /api/records; all but the first are optional:
 //   topic
@@ -34,6 +34,14 @@ absl::Status StreamRecords(const ApiCall& call);
 // hash: murmur2, which is the default for other records, or crc32.
 // `validateOnly` sends nothing.
 absl::Status ProduceRecord(const ApiCall& call);
+
+// Puts the JSON of `keyJson` and `valueJson`, where given, into `record`, which
+// is a line of `produce -f json`. If the record has that part, the JSON is an
+// edit of it (value_edit.h). Otherwise, the JSON is encoded with the latest
+// version of the subject of `topic`, and `keyMessage` and `valueMessage` may
+// name a Protobuf message. The reply has the new "record", and "remarks" for
+// the preview.
+absl::Status EncodeRecord(const ApiCall& call);
 
 }  // namespace barnabas::cli
 

@@ -8,9 +8,9 @@ import unittest
 
 from harness import dev_cluster
 from harness.browser import Browser
-from harness.commands import run
+from harness.commands import ask, run
 from harness.console import Console
-from harness.sql_topics import consume, produce
+from harness.sql_topics import bytes_json, consume, produce
 
 LARGE = 2**63 - 1
 FIELDS = [{'name': 'item', 'type': 'string'}, {'name': 'amount', 'type': 'int'}]
@@ -234,11 +234,157 @@ class SchemasTest(dev_cluster.ClusterTest):
         page = self.page
         page.go(view='record', topic='orders', offset=0)
         page.press('Edit and send')
-        page.see('These are the stored bytes', 'dialog')
         page.fill(valueKind='Text', value=TEA_JSON)
         page.press('Preview')
         page.see('The value has no schema id')
         self.assertNotIn('The key has no', page.text())
+
+
+def frame_of(subject, name, text):
+    pathlib.Path(name).write_text(text)
+    [result] = ask(f'schema register {subject} {name}')['results']
+    return int(result['id']).to_bytes(5, 'big')
+
+
+def stored_bytes(content):
+    return (content.encode() if isinstance(content, str)
+            else base64.b64decode(content['base64']))
+
+
+def sized(tag, content):
+    return bytes([tag, len(content)]) + content
+
+
+class EditTest(unittest.TestCase):
+    """Each stored value has parts that its JSON does not show."""
+
+    UNKNOWN_FIELD = b'\xf8\x06\x01'
+
+    @classmethod
+    def setUpClass(cls):
+        os.chdir(pathlib.Path.home())
+        cls.enterClassContext(dev_cluster.temporary())
+        run('barnabas topic create avro proto json -p 1')
+        either = ['int', 'long']
+        cls.avro = frame_of('avro-value', 'a.avsc', json.dumps(order(
+            {'name': 'large', 'type': 'long'}, {'name': 'one', 'type': either},
+            {'name': 'price', 'type': {'type': 'bytes', 'precision': 30,
+                                       'logicalType': 'decimal', 'scale': 2}},
+            {'name': 'list', 'type': {'type': 'array', 'items': either}},
+            {'name': 'map', 'type': {'type': 'map', 'values': either}})))
+        cls.key = frame_of('avro-key', 'k.avsc', '"string"')
+        cls.proto = frame_of('proto-value', 'p.proto', """syntax = "proto3";
+            import "google/protobuf/any.proto";
+            message Part { int32 n = 1; }
+            message Box { uint64 id = 1; Part one = 2; repeated Part all = 3;
+              oneof choice { int32 a = 4; int32 b = 5; }
+              google.protobuf.Any any = 6; bytes raw = 7; }""")
+        cls.console = cls.enterClassContext(Console())
+
+    def store(self, topic, **record):
+        """Returns the record as the console shows it."""
+        produce(topic, [record])
+        [shown] = (line['record'] for line in self.console.call(
+            'records', {'topic': topic, 'limit': 1}) if 'record' in line)
+        return shown
+
+    def check_edits(self, topic, stored, edits, headers=()):
+        """An edit replaces a text in the JSON, and bytes in the result."""
+        text = self.store(topic, value=stored, headers=headers)['value']['text']
+        for old, new, old_bytes, new_bytes, *warning in edits:
+            with self.subTest(new):
+                self.assertIn(old, text)
+                self.assertIn(old_bytes, stored)
+                [reply] = self.console.call('encode', {
+                    'record': {'value': bytes_json(stored), 'headers': headers},
+                    'valueJson': text.replace(old, new)})
+                self.assertEqual(stored.replace(old_bytes, new_bytes),
+                                 stored_bytes(reply['record']['value']))
+                self.assertRegex(reply['remarks'], r'schema id \d+\.' + (
+                    f'.*{warning[0]}' if warning else '$'))
+
+    def avro_value(self):
+        return (self.avro + b'\6t\xffa\x0e' + b'\xfe' + b'\xff' * 8 + b'\1' +
+                b'\2\x20' + b'\x16\0\0' + b'\x7f' * 9 + b'\4\2\x22\2\x24\0' +
+                b'\4\2z\2\x26\2y\0\x28\0')
+
+    def test_avro_keeps_what_is_not_edited(self):
+        self.check_edits('avro', self.avro_value(), [
+            ('"amount":7', '"amount":8', b'a\x0e', b'a\x10'),
+            ('[17,18]', '[1,18,17]', b'\4\2\x22\2\x24', b'\6\0\2\2\x24\2\x22'),
+            ('"y":20', '"y":21', b'\2z\2\x26\2y\0\x28', b'\2y\0\x2a\2z\2\x26'),
+            ('"one":16', '"one":{"long":1}', b'\2\x20', b'\2\2'),
+            ('"one":16', '"one":1', b'\2\x20', b'\0\2', 'from long to int'),
+            ('[17,18]', '[2]', b'\4\2\x22\2\x24', b'\2\0\4', 'may lose')])
+
+    def test_protobuf_keeps_unknown_fields_and_its_message(self):
+        def part(tag, number):
+            return sized(tag, bytes([8, number]) + self.UNKNOWN_FIELD)
+
+        message = (b'\x08' + b'\xff' * 9 + b'\1' + part(0x12, 11) +
+                   part(0x1a, 12) + part(0x1a, 13) + b'\x20\x0e\x28\x0f' +
+                   sized(0x32, sized(0x0a, b'type.googleapis.com/Part') +
+                         part(0x12, 16)) +
+                   sized(0x3a, b'\xff\0') + self.UNKNOWN_FIELD)
+        edits = [*((f'"n":{number}', '"n":1', bytes([8, number]), b'\x08\1')
+                   for number in (11, 13, 16)),
+                 ('{"n":12},', '', part(0x1a, 12), b''),
+                 ('"b":15,', '', b'\x20\x0e\x28\x0f', b'')]
+        self.check_edits('proto', self.proto + b'\2\2' + message, edits)
+        self.check_edits('proto', message, edits[:1], [{
+            'name': '__value_schema_id',
+            'value': bytes_json(self.proto + b'\2\2')}])
+
+    def test_json_keeps_its_digits(self):
+        frame = frame_of('json-value', 'j.json', '{"type": "object"}')
+        self.check_edits(
+            'json', frame + b'{"a":1.10,"b":123456789012345678901,"c":1}',
+            [('"c":1', '\n  "c": 2', b'"c":1', b'"c":2')])
+
+    def test_a_number_is_no_key_of_another_subject(self):
+        letter = [{'name': '__dlq.errors.topic', 'value': 'avro'}]
+        key = self.key + b'\4ab'
+        self.assertEqual('"ab"', self.store(
+            'json', key=key, value='', headers=letter)['key']['text'])
+        for stored in key, self.key + b'\4':
+            self.assertFalse({'schema', 'undecodable'} & self.store(
+                'json', key=stored, value='')['key'].keys())
+
+    def test_page_edits_and_produces_json(self):
+        page = self.enterContext(Browser(self.console))
+
+        def send(topic, preview, **values):
+            page.fill(**values)
+            page.press('Preview')
+            page.see(preview, 'dialog')
+            run(page.text('dialog .command code'))
+            page.press('Apply')
+            page.see(f'Stored in {topic}', '.toast')
+            by_command, by_page = (
+                (each['key'], stored_bytes(each['value']))
+                for each in consume(topic)[-2:])
+            self.assertEqual(by_command, by_page)
+            return by_page
+
+        stored = self.avro_value()
+        shown = self.store('avro', key=self.key + b'\2k', value=stored)
+        page.go(view='record', topic='avro', offset=shown['offset'])
+        page.press('Edit and send')
+        text = page.find('[name=value]').get_property('value')
+        page.fill(value=text.replace('"amount": 7', '"amount": "x"'))
+        page.press('Preview')
+        page.see('field amount', 'dialog .banner')
+        self.assertEqual(
+            ((self.key + b'\2m').decode(), stored.replace(b'a\x0e', b'a\x10')),
+            send('avro', 'The value keeps the schema id', key='"m"',
+                 value=text.replace('"amount": 7', '"amount": 8')))
+        page.go(view='topic', topic='proto')
+        page.press('Produce')
+        self.assertEqual(
+            (None, self.proto + b'\2\2\x08\5'),
+            send('proto', 'as Box with version 1 of proto-value',
+                 value='{"id": 5}', valueMessage='Box'))
+        page.check_log(refusals=True)
 
 
 class WithoutRegistryTest(unittest.TestCase):

@@ -22,6 +22,7 @@ ENDLESS = 'WITH r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r) '
 
 def all_paths():
     return ['session', 'records', 'sql', 'produce', 'deletions', 'redrive',
+            'encode',
             *(each['method'] for each in ask('rpc --list')['methods'])]
 
 

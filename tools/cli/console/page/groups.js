@@ -3,7 +3,7 @@ import {addLags, isBeyondEnd, lagOf, listGroups} from './cluster.js';
 import {el, update} from './dom.js';
 import {cli, words} from './format.js';
 import {Table, numbers} from './table.js';
-import {badge, banner, bar, card, command, heading, link, poll, remember, slot} from './widgets.js';
+import {badge, banner, bar, card, command, heading, link, nameFilter, poll, slot} from './widgets.js';
 
 /** @typedef {import('./api.js').Message} Message */
 
@@ -43,11 +43,7 @@ export function groupList(route, signal) {
     highest = rows.reduce((most, each) => Math.max(most, Number(each.lag ?? 0)), 0);
     table.set(rows);
   };
-  const filter = el('input.grow', {'type': 'search', 'aria-label': 'Filter by name', 'placeholder': 'Filter by name', 'value': route.filter});
-  filter.oninput = () => {
-    remember(route, {filter: filter.value});
-    draw();
-  };
+  const filter = nameFilter(route, draw);
   const missing = slot();
   return [poll(signal, async () => {
     const listed = await listGroups(signal);

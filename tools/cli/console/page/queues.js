@@ -5,7 +5,7 @@ import {el, update} from './dom.js';
 import {cli, duration, sum} from './format.js';
 import {createQueue} from './queue_changes.js';
 import {Table, numbers} from './table.js';
-import {badge, banner, card, command, heading, link, poll, remember, slot} from './widgets.js';
+import {badge, banner, card, command, heading, link, nameFilter, poll, slot} from './widgets.js';
 
 /** @typedef {import('./api.js').Message} Message */
 
@@ -111,11 +111,7 @@ export function queues(route, signal) {
   let all;
   const table = queueTable();
   const draw = () => all ? table.set(all.filter(each => each.name.toLowerCase().includes(filter.value.toLowerCase()))) : update(table.node);
-  const filter = el('input.grow', {'type': 'search', 'aria-label': 'Filter by name', 'placeholder': 'Filter by name', 'value': route.filter});
-  filter.oninput = () => {
-    remember(route, {filter: filter.value});
-    draw();
-  };
+  const filter = nameFilter(route, draw);
   const missing = slot();
   return [heading('Queues', changeButton('Create queue', () => createQueue(), 'primary')), poll(signal, async () => {
     const {listed, errors} = await listQueues(signal);

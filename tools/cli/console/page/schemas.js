@@ -4,7 +4,7 @@ import {el, update} from './dom.js';
 import {cli, counted, words} from './format.js';
 import {ignoreRefusal, listVersions, registryBanner, typeOf} from './registry.js';
 import {Table, numbers} from './table.js';
-import {badge, card, command, heading, link, poll, remember, slot} from './widgets.js';
+import {badge, card, command, heading, link, nameFilter, poll, remember, slot} from './widgets.js';
 
 /** @typedef {import('./api.js').Message} Message */
 
@@ -63,10 +63,10 @@ export function subjectList(route, signal) {
     update(total, counted(rows.length, 'subject'));
   };
   const oninput = () => {
-    remember(route, {filter: filter.value, deleted: deleted.checked ? '1' : ''});
+    remember(route, {deleted: deleted.checked ? '1' : ''});
     draw();
   };
-  const filter = el('input.grow', {'type': 'search', 'aria-label': 'Filter by name', 'placeholder': 'Filter by name', 'value': route.filter, oninput});
+  const filter = nameFilter(route, draw);
   const deleted = el('input', {type: 'checkbox', checked: !!route.deleted, oninput});
   const body = el('div.stack', {},
     card('', el('div.row.pad', {}, filter, el('label.check', {}, deleted, 'Deleted subjects'), total), table.node),

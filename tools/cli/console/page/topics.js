@@ -5,7 +5,7 @@ import {el, update} from './dom.js';
 import {cli, counted, duration, size, sum} from './format.js';
 import {Table, numbers} from './table.js';
 import {createTopic} from './topic_changes.js';
-import {badge, card, command, heading, link, poll, remember} from './widgets.js';
+import {badge, card, command, heading, link, nameFilter, poll, remember} from './widgets.js';
 
 /** @param {import('./api.js').Message} topic */
 function state(topic) {
@@ -41,10 +41,10 @@ export function topics(route, signal) {
       `${counted(rows.length, 'topic')}, ${size(sum(rows.map(each => each.sizeBytes)))}`);
   };
   const oninput = () => {
-    remember(route, {filter: filter.value, internal: internal.checked ? '1' : ''});
+    remember(route, {internal: internal.checked ? '1' : ''});
     draw();
   };
-  const filter = el('input.grow', {'type': 'search', 'aria-label': 'Filter by name', 'placeholder': 'Filter by name', 'value': route.filter, oninput});
+  const filter = nameFilter(route, draw);
   const internal = el('input', {type: 'checkbox', checked: !!route.internal, oninput});
   const errors = poll(signal, async () => {
     all = await listTopics(signal, true, first => {

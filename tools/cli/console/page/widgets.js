@@ -121,6 +121,19 @@ export function remember(route, changes) {
 }
 
 /**
+ * A search field that keeps its text in the address.
+ * @param {Route} route @param {() => any} draw
+ */
+export function nameFilter(route, draw) {
+  const filter = el('input.grow', {'type': 'search', 'aria-label': 'Filter by name', 'placeholder': 'Filter by name', 'value': route.filter});
+  filter.oninput = () => {
+    remember(route, {filter: filter.value});
+    draw();
+  };
+  return filter;
+}
+
+/**
  * Repeats `load` with pauses of 2 s. Returns the place in which its error appears.
  * @param {AbortSignal} signal @param {() => Promise<any>} load
  * @param {() => void} [onError] Removes what is not known any more.
