@@ -18,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "glog/logging.h"
+#include "metadata/schema/avro_schema.h"
 #include "metadata/schema/value_text.h"
 #include "proto/types/error.h"
 #include "proto/types/json_string.h"
@@ -31,6 +32,13 @@ std::string FoldedName(std::string name) {
   std::erase_if(name, [](char c) { return c == '_' || c == '-' || c == ' '; });
   absl::AsciiStrToLower(&name);
   return name;
+}
+
+bool TakesAvroString(const schema::AvroType& type) {
+  using enum schema::AvroType::Kind;
+  return type.kind == kString ||
+         (type.kind == kUnion &&
+          std::ranges::count(type.items, kString, &schema::AvroType::kind) > 0);
 }
 
 std::string TypedCell(const schema::Column& column, const std::string& cell) {
@@ -59,8 +67,16 @@ SchemaColumns::SchemaColumns(const schema::ValueCodec& codec,
                              std::function<void(const std::string&)> warn)
     : warn_(std::move(warn)) {
   for (const schema::Column& column : codec.Columns()) {
-    fields_[column.name] = {column};
+    fields_[column.name] = {
+        .column = column,
+        .keeps_spaces = column.kind == schema::Column::Kind::kText ||
+                        column.kind == schema::Column::Kind::kMixed};
     similar_names_[FoldedName(column.name)].insert(column.name);
+  }
+  // Symbols, dates and bytes are text in JSON, but have no spaces.
+  if (const auto* avro = dynamic_cast<const schema::AvroSchema*>(&codec)) {
+    for (const schema::AvroType::Field& each : avro->root().fields)
+      fields_[each.name].keeps_spaces = TakesAvroString(*each.type);
   }
   // An empty message shows what readers get for missing values. It is invalid
   // only in proto2, whose fields all have presence.
@@ -70,8 +86,10 @@ SchemaColumns::SchemaColumns(const schema::ValueCodec& codec,
     return;
   const auto take = [this](const std::string& name, std::string_view json) {
     // An empty text, list or map is what an empty cell says.
-    if (json != "null" && json != "\"\"" && json != "[]" && json != "{}")
+    if (json != "null" && json != "\"\"" && json != "[]" && json != "{}") {
       fields_[name].zero = json;
+      fields_[name].keeps_spaces = false;
+    }
     return absl::OkStatus();
   };
   CHECK(ForEachJsonItem(empty, take).ok()) << "a codec writes valid JSON";
@@ -106,7 +124,6 @@ void SchemaColumns::WarnOfZero(Field& field, const char* cause) {
 }
 
 absl::StatusOr<std::string> SchemaColumns::ConvertRow(std::string_view row) {
-  using enum schema::Column::Kind;
   std::vector<std::pair<std::string, std::string_view>> cells;
   std::set<const Field*> filled;
   RETURN_IF_ERROR(
@@ -131,9 +148,7 @@ absl::StatusOr<std::string> SchemaColumns::ConvertRow(std::string_view row) {
     const schema::Column& column = field->column;
     // With --typed, an empty cell is already null.
     std::string cell = json == "null" ? "" : PlainJson(json);
-    // Spaces are content only in a string.
-    if ((column.kind != kText && column.kind != kMixed) || !field->zero.empty())
-      absl::StripAsciiWhitespace(&cell);
+    if (!field->keeps_spaces) absl::StripAsciiWhitespace(&cell);
     if (cell.empty()) WarnOfZero(*field, "where its cell is empty");
     absl::StrAppend(&typed, JsonQuoted(column.name), ":",
                     TypedCell(column, cell));

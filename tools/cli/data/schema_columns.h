@@ -39,6 +39,7 @@ class SchemaColumns {
     // As JSON. It is empty unless a missing value is read as a number, as false
     // or as a symbol.
     std::string zero = {};
+    bool keeps_spaces = false;
     bool warned = false;
   };
 

@@ -82,11 +82,15 @@ size_t GuessHeader(const std::vector<CsvRow>& rows) {
   return header;
 }
 
-bool IsMostlyPadded(const std::vector<CsvRow>& rows) {
+// The first row of several cells is usually the header, whose spaces are never
+// content.
+bool IsPadded(const std::vector<CsvRow>& rows) {
   int64_t padded = 0;
   int64_t others = 0;
   for (const CsvRow& row : rows) {
-    if (!row.IsBlank() && row.width > 1) ++(row.padded ? padded : others);
+    if (row.IsBlank() || row.width == 1) continue;
+    if (row.padded && others == 0) return true;
+    ++(row.padded ? padded : others);
   }
   return padded > 0 && padded >= others;
 }
@@ -187,7 +191,7 @@ absl::StatusOr<std::optional<CsvRecords>> CsvRecords::Begin(
   CsvSplitter splitter(separator);
   std::vector<CsvRow> rows = LeadingCsvRows(sample, whole, splitter, rows_max);
   if (rows.size() < rows_max && !complete) return std::nullopt;
-  if (options.trims_padding && IsMostlyPadded(rows)) {
+  if (options.trims_padding && IsPadded(rows)) {
     splitter.TrimSpaces();
     rows = LeadingCsvRows(sample, whole, splitter, rows_max);
   }

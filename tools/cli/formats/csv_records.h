@@ -44,8 +44,8 @@ struct CsvOptions {
   // the rows so far have any other cell.
   bool typed = false;
   std::set<std::string> text_columns = {};
-  // Drops the spaces around all cells if at least half of the first rows are
-  // padded, as in "1, tea, 2.50".
+  // Drops the spaces around all cells if the first row or at least half of the
+  // first rows are padded, as in "1, tea, 2.50".
   bool trims_padding = false;
 
   bool operator==(const CsvOptions&) const = default;

@@ -268,6 +268,7 @@ class SchemaTest(ProduceTest):
                      clean.replace(',', ', '), clean.replace(',', ' ; '),
                      clean.replace('\n', ' \r\n'),
                      self.HEADER + rows.replace(',', ', '),
+                     self.HEADER.replace(',', ', ') + ' ' + rows,
                      clean.replace('true,RAIN', ' true , RAIN')):
             self.assertEqual(expected, self.load(data, flags), data)
 
@@ -275,12 +276,12 @@ class SchemaTest(ProduceTest):
         self.create('-p 1')
         self.register('TOPIC-value', json.dumps({
             'type': 'record', 'name': 'R', 'fields': [
-                {'name': name, 'type': ['null', 'string']}
-                for name in ('id', 'ID', 'text')]}))
+                {'name': name, 'type': ['null', kind]} for name, kind in (
+                    ('id', 'string'), ('ID', 'bytes'), ('text', 'string'))]}))
         self.assertEqual(
-            ('', '|{"id":"a","ID":null,"text":" b"}\n'
+            ('', '|{"id":"a","ID":"AA==","text":" b"}\n'
                  '|{"id":"c","ID":null,"text":"d"}\n'),
-            self.load('id,TEXT\na, b\nc,d\n'))
+            self.load('id,ID,TEXT\na, AA==, b\nc,,d\n'))
         for header, error in (('Id,text', 'fits several fields'),
                               ('TEXT,text', 'TEXT: R has no such field')):
             self.assert_refused(self.produce(
