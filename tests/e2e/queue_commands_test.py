@@ -263,6 +263,22 @@ class QueueCommandsTest(unittest.TestCase):
             [(each['cause'], each['deliveryCount']) for each in letters])
         self.assertIn('no schema id', letters[1]['reason'])
 
+    def test_a_hidden_schema_uses_no_delivery(self):
+        pathlib.Path('int.avsc').write_text('"int"')
+        pathlib.Path('password').write_text('a long password')
+        pathlib.Path('steps').write_text("""
+            barnabas schema register hidden int.avsc
+            echo 1 | barnabas produce w --schema hidden:1
+            barnabas queue create w --topic w --deliveries 1
+            barnabas security user create u --password-file password
+            barnabas security acl create --allow User:u --consumer --topic w \\
+              --group '*'
+            barnabas queue work w -e --decode --user u \\
+              --password-file password -- cat 2>&1 | grep 'try: .*--subject'
+            [ "$(barnabas queue work w -e --decode -- cat)" = 1 ]
+            """)
+        run('barnabas dev run --secure -- bash -e steps')
+
     def test_failed_jobs_are_retried_and_redriven(self):
         self.create(20, '--deliveries 2 --backoff 0', partitions=3)
         run('''barnabas queue work $N -j 8 -e --time-limit 1s -- sh -c '
