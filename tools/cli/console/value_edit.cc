@@ -13,8 +13,11 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
+#include "proto/types/json_string.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
+#include "tools/cli/output/json_reader.h"
+#include "tools/cli/output/tree.h"
 
 namespace barnabas::cli {
 namespace {
@@ -29,6 +32,30 @@ absl::StatusOr<std::string> EditableJson(const schema::ValueCodec& codec,
   if (json.size() <= kEditedJsonBytesMax) return json;
   return MakeError(ErrorCode::kLimitExceeded, "it has more than 2 MiB as JSON",
                    "send it with barnabas produce --schema");
+}
+
+// Returns `json` without the top-level members that `other` has too.
+absl::StatusOr<std::string> WithoutEqualMembers(std::string_view json,
+                                                std::string_view other) {
+  ASSIGN_OR_RETURN(const std::string_view object, CheckJson(json));
+  ASSIGN_OR_RETURN(const std::string_view other_object, CheckJson(other));
+  if (!object.starts_with('{')) return std::string(object);
+  std::map<std::string, std::string_view> others;
+  RETURN_IF_ERROR(ForEachJsonItem(
+      other_object, [&](const std::string& name, std::string_view member) {
+        others[name] = member;
+        return absl::OkStatus();
+      }));
+  std::string rest = "{";
+  RETURN_IF_ERROR(ForEachJsonItem(object, [&](const std::string& name,
+                                              std::string_view member) {
+    const auto found = others.find(name);
+    if (found == others.end() || ParseJson(member) != ParseJson(found->second))
+      absl::StrAppend(&rest, rest.size() > 1 ? "," : "", JsonQuoted(name), ":",
+                      std::string(member));
+    return absl::OkStatus();
+  }));
+  return rest + "}";
 }
 
 // Pairs the equal items of two lists.
@@ -131,18 +158,35 @@ absl::StatusOr<std::string> ApplyEdit(const SchemaCache::Opened& stored,
                                       std::string_view json,
                                       EditWarnings* warnings) {
   const schema::ValueCodec& codec = *stored.codec;
+  const v1::SchemaType type = stored.schema->version.schema().type();
   ASSIGN_OR_RETURN(const std::string shown,
                    EditableJson(codec, stored.payload));
+  std::string edit(json);
+  std::string before;
+  absl::Status encoded = codec.Encode(shown, &before);
+  // The encoder refuses some decoded fields, such as an Any of an unknown type.
+  // A field of Protobuf that both texts lack keeps its stored bytes too.
+  if (!encoded.ok() && type == v1::SCHEMA_TYPE_PROTOBUF) {
+    ASSIGN_OR_RETURN(const std::string rest, WithoutEqualMembers(shown, json));
+    before.clear();
+    encoded = codec.Encode(rest, &before);
+    if (encoded.ok()) {
+      ASSIGN_OR_RETURN(edit, WithoutEqualMembers(json, shown));
+    }
+  }
   std::string after;
-  RETURN_IF_ERROR(codec.Encode(json, &after));
+  const absl::Status refusal = codec.Encode(edit, &after);
+  if (!refusal.ok() && !encoded.ok())
+    return WithHint(refusal,
+                    "the JSON of the original is refused too; to keep that "
+                    "field, show the record as Hex and edit its bytes");
+  RETURN_IF_ERROR(refusal);
   ASSIGN_OR_RETURN(std::string edited, EditableJson(codec, after));
-  const v1::SchemaType type = stored.schema->version.schema().type();
   // Decoding has removed only the indentation of the editor.
   if (type == v1::SCHEMA_TYPE_JSON)
     return edited == shown ? std::string(stored.payload) : edited;
-  std::string before;
-  // The edit may have corrected a value that its schema does not permit.
-  if (!codec.Encode(shown, &before).ok()) {
+  // The edit has corrected a value that the encoder does not permit.
+  if (!encoded.ok()) {
     warnings->insert(ReencodingWarning("the record"));
     return after;
   }

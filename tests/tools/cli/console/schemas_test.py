@@ -331,6 +331,8 @@ class EditTest(unittest.TestCase):
                  ('{"n":12},', '', part(0x1a, 12), b''),
                  ('"b":15,', '', b'\x20\x0e\x28\x0f', b'')]
         self.check_edits('proto', self.proto + b'\2\2' + message, edits)
+        self.check_edits('proto', self.proto + b'\2\2' + message.replace(
+            b'/Part', b'/Gone'), edits[:2])
         self.check_edits('proto', message, edits[:1], [{
             'name': '__value_schema_id',
             'value': bytes_json(self.proto + b'\2\2')}])
