@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "metadata/access/authorizer.h"
+#include "metadata/config/registry_limits.h"
 #include "metadata/image/features.h"
 #include "metadata/view/schema_view.h"
 #include "proto/types/error.h"
@@ -294,19 +295,18 @@ class SchemaPlan {
 
   absl::Status CheckRoom(
       const internal::v1::SchemaVersionRecord& record) const {
-    if (state_.versions() < image::kRegistryVersionsMax &&
+    const config::RegistryLimits limits(context_.image);
+    if (state_.versions() < limits.versions &&
         state_.bytes() + record.schema().ByteSizeLong() +
                 record.subject().size() <=
-            image::kRegistryBytesMax)
+            limits.bytes)
       return absl::OkStatus();
     return MakeError(
         ErrorCode::kLimitExceeded,
-        absl::StrCat("the registry is full: it has ", state_.versions(), " of ",
-                     image::kRegistryVersionsMax, " versions, and ",
-                     state_.bytes(), " of ", image::kRegistryBytesMax,
-                     " bytes"),
-        "remove versions that no record uses: barnabas schema delete SUBJECT "
-        "--permanent");
+        absl::StrCat(schema::kRegistryIsFull, ": it has ", state_.versions(),
+                     " of ", limits.versions, " versions, and ", state_.bytes(),
+                     " of ", limits.bytes, " bytes"),
+        config::RegistryLimits::kRemedy);
   }
 
   absl::StatusOr<std::vector<const Version*>> ChooseDeleted(

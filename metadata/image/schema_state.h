@@ -21,8 +21,6 @@
 
 namespace barnabas::image {
 
-inline constexpr int64_t kRegistryBytesMax = 16 * kMiB;
-inline constexpr int64_t kRegistryVersionsMax = 50'000;
 // Subjects with their own level or mode.
 inline constexpr size_t kRegistrySettingsMax = 10'000;
 

@@ -14,6 +14,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "metadata/config/effective.h"
+#include "metadata/config/registry_limits.h"
 #include "metadata/image/broker_state.h"
 #include "metadata/image/features.h"
 #include "metadata/image/schema_state.h"
@@ -146,18 +147,17 @@ std::string WithConfirmation(const image::ClusterImage& image,
                       absl::StrReplaceAll(subject, {{"'", "'\\''"}}), "'");
 }
 
-void AddRegistry(const image::SchemaState& schemas, Findings& findings) {
-  const int64_t percent =
-      std::max(100 * schemas.bytes() / image::kRegistryBytesMax,
-               100 * schemas.versions() / image::kRegistryVersionsMax);
+void AddRegistry(const image::ClusterImage& image, Findings& findings) {
+  const image::SchemaState& schemas = image.schemas();
+  const config::RegistryLimits limits(image);
+  const int64_t percent = std::max(100 * schemas.bytes() / limits.bytes,
+                                   100 * schemas.versions() / limits.versions);
   if (percent < 80) return;
   Add(v1::HEALTH_LEVEL_WARNING, v1::HEALTH_KIND_REGISTRY_NEARLY_FULL, "schemas",
       absl::StrCat("the registry is ", percent, " % full, with ",
                    schemas.versions(), " versions and ", schemas.bytes(),
                    " bytes"),
-      "remove versions that no record uses: barnabas schema delete SUBJECT "
-      "--permanent",
-      findings);
+      config::RegistryLimits::kRemedy, findings);
 }
 
 void AddTopic(const image::ClusterImage& image, const image::TopicState& topic,
@@ -606,7 +606,7 @@ v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,
   findings.insert(findings.end(), inputs.findings.begin(),
                   inputs.findings.end());
   AddAuthentication(image, inputs.brokers, findings);
-  AddRegistry(image.schemas(), findings);
+  AddRegistry(image, findings);
   AddLevels(image, inputs.features, findings);
   AddKafkaListener(image, image::kKafkaListener, findings);
   AddKafkaListener(image, image::kKafkaExternalListener, findings);

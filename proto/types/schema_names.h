@@ -20,6 +20,8 @@ inline constexpr int64_t kSchemaBytesMax = kMiB;
 // A schema together with all that it refers to.
 inline constexpr int64_t kSchemaFilesBytesMax = 4 * kMiB;
 inline constexpr int kSchemaImportsMax = 100;
+// The beginning of the message of LIMIT_EXCEEDED for the whole registry.
+inline constexpr char kRegistryIsFull[] = "the registry is full";
 inline constexpr size_t kGuidBytes = 16;
 
 // For example "AVRO", "FULL_TRANSITIVE" and "READONLY".

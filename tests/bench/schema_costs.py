@@ -4,11 +4,12 @@
         tests/bench/schema_costs.py BARNABAS BROKER CONTROLLER \\
         [--other URL] [--only PART...] [--rounds N] [--scale FACTOR]
 
-One broker runs on loopback. Each round measures both sides of a ratio, in
-changing order, after one round that does not count. A line has the median and
-the range of the ratios, and the medians of both sides. Lookups and batches are
-encoded beforehand. The client limits their rate only if it needs nearly a whole
-core, so its share is printed too.
+One broker runs on loopback; `capacity` has three brokers and three controllers.
+Each round measures both sides of a ratio, in changing order, after one round
+that does not count. A line has the median and the range of the ratios, and the
+medians of both sides. Lookups and batches are encoded beforehand. The client
+limits their rate only if it needs nearly a whole core, so its share is printed
+too.
 """
 
 import argparse
@@ -38,7 +39,9 @@ LOOKUP_S = 1
 PRODUCED_BYTES = 256 * 2**20
 QUERIED_RECORDS = 500_000
 STORED_SCHEMAS = (1000, 10_000)
+CAPACITY_SUBJECTS = 5000
 
+VERSIONS_OF_SUBJECT = 10
 REGISTRATIONS = 20
 BATCH_BYTES = 256 * 2**10
 # The types in Avro and in Protobuf.
@@ -301,9 +304,73 @@ def registrations(chosen):
                'ms', '2 or less')
 
 
+def register_versions(address, subject):
+    """Each version has about 1,750 bytes, and one more field than the last."""
+    for count in range(13, 13 + VERSIONS_OF_SUBJECT):
+        schema = {'type': 'record', 'name': subject, 'fields': [
+            {'name': f'attribute_{i}', 'type': ['null', 'string'],
+             'default': None, 'doc': 'What it means.'} for i in range(count)]}
+        call(address, 'POST', f'/subjects/{subject}/versions',
+             {'schema': json.dumps(schema)})
+
+
+def resident_mib(node):
+    status = pathlib.Path(f'/proc/{dev_cluster.pid_of(node)}/status')
+    return int(re.search(r'VmRSS:\s*(\d+)', status.read_text())[1]) / 1024
+
+
+def seconds_until_registered(subject):
+    begin = time.monotonic()
+    run(f'barnabas schema register {subject} one.avsc')
+    return time.monotonic() - begin
+
+
+def fail_over(environments, side):
+    """Returns the pause of registrations, and the time to restart a broker."""
+    with mock.patch.dict(os.environ, environments[side]):
+        leader = ask('quorum status')['leaderId']
+        run(f'barnabas dev kill {leader}')
+        pause = seconds_until_registered(f'after{time.monotonic_ns()}')
+        run(f'barnabas dev resume {leader} && barnabas dev kill 102')
+        begin = time.monotonic()
+        run('barnabas dev resume 102')
+        restart = time.monotonic() - begin
+        commands.wait_for('the cluster is healthy', lambda: run(
+            'barnabas cluster health', check=False).returncode == 0)
+    return pause, restart
+
+
+def capacity(chosen):
+    subjects = int(CAPACITY_SUBJECTS * chosen.scale)
+    what = f'{subjects * VERSIONS_OF_SUBJECT:,} versions / none'
+    pathlib.Path('one.avsc').write_text('"int"')
+    environments, memory = [], []
+    with contextlib.ExitStack() as stack:
+        for count in (subjects, 0):
+            stack.enter_context(mock.patch.dict(os.environ))
+            stack.enter_context(
+                dev_cluster.temporary('--brokers 3 --controllers 3'))
+            environments.append(dict(os.environ))
+            with concurrent.futures.ThreadPoolExecutor(16) as pool:
+                list(pool.map(
+                    functools.partial(register_versions, own_registry()),
+                    (f'stored{i}' for i in range(count))))
+            memory.append([max(map(resident_mib, nodes))
+                           for nodes in ((100, 101, 102), (1, 2, 3))])
+        for who, full, empty in zip(('broker', 'controller'), *memory,
+                                    strict=True):
+            report(f'memory of a {who}, {what}', [full], [empty], 'MiB')
+        sides = interleave(chosen.rounds,
+                           functools.partial(fail_over, environments), [0, 1])
+    for i, name in enumerate(('pause after kill -9 of the active controller',
+                              'start of a broker')):
+        report(f'{name}, {what}',
+               *([each[i] for each in side] for side in sides), 's')
+
+
 def main():
     parts = {each.__name__: each
-             for each in (lookups, produce, sql, registrations)}
+             for each in (lookups, produce, sql, registrations, capacity)}
     parser = argparse.ArgumentParser(description=__doc__.split('\n')[0])
     parser.add_argument('programs', nargs=3, type=os.path.realpath)
     parser.add_argument('--other', type=address_of, metavar='URL',

@@ -99,6 +99,11 @@ TEST_F(SchemaPlannerTest, ADeletedSchemaKeepsItsReferences) {
 }
 
 TEST_F(SchemaPlannerTest, HealthWarnsBeforeTheRegistryIsFull) {
+  const auto limit = [&](int64_t bytes) {
+    builder_.Set(image::ConfigScope::kCluster, "", "schema.registry.bytes",
+                 absl::StrCat(bytes));
+  };
+  limit(16 * kMiB);
   for (int id = 1; id <= 17; ++id) {
     const std::string name = absl::StrCat(id);
     EXPECT_EQ(Submit(Adding(name, name + std::string(kMiB - 100, ' '))),
@@ -109,6 +114,8 @@ TEST_F(SchemaPlannerTest, HealthWarnsBeforeTheRegistryIsFull) {
                                  &v1::HealthFinding::kind),
               id >= 13);
   }
+  limit(32 * kMiB);
+  EXPECT_EQ(Submit(Adding("17", std::string(kMiB, ' '))), "17");
 }
 
 TEST_F(SchemaPlannerTest, AnEarlierLevelStoresNoSchemas) {
