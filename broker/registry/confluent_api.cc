@@ -292,12 +292,14 @@ class RestCall : public std::enable_shared_from_this<RestCall> {
     request.set_include_deleted(Flag("deleted"));
     const std::string format =
         absl::AsciiStrToLower(request_.Parameter("format"));
-    if (!format.empty() && format != "serialized" && format != "default")
+    if (!format.empty() && format != "serialized" && format != "default" &&
+        format != "resolved")
       return RestError(400,
                        absl::StrCat("the format ", schema::Excerpt(format),
                                     " is not supported"),
-                       "leave it out, or use serialized");
+                       "leave it out, or use serialized or resolved");
     request.set_format(format == "serialized" ? v1::SCHEMA_FORMAT_SERIALIZED
+                       : format == "resolved" ? v1::SCHEMA_FORMAT_RESOLVED
                                               : v1::SCHEMA_FORMAT_SOURCE);
     return request;
   }
@@ -312,6 +314,7 @@ class RestCall : public std::enable_shared_from_this<RestCall> {
             request, [sent](const auto&) { return sent.status(); });
       RETURN_IF_ERROR(sent.status());
       *request.mutable_equal_to() = sent->schema();
+      request.set_accept_similar(true);
     }
     return Ask<v1::GetSchemaResponse>(request, [this](const auto& response) {
       Json json = schema::ToConfluentJson(response.found());

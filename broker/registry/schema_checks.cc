@@ -12,7 +12,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
+#include "metadata/schema/avro_schema.h"
 #include "metadata/schema/compatibility.h"
+#include "metadata/schema/json_document.h"
 #include "metadata/schema/protobuf_schema.h"
 #include "proto/types/error.h"
 #include "proto/types/schema_names.h"
@@ -26,7 +28,8 @@ using Versions = std::vector<const image::SubjectVersion*>;
 
 // A schema of a request.
 struct Candidate {
-  // It has no byte order mark, and its references have numbers.
+  // It has neither a byte order mark nor comments of Avro, and its references
+  // have numbers.
   v1::Schema schema;
   Versions references;
   std::unique_ptr<schema::ParsedSchema> parsed;
@@ -41,9 +44,11 @@ absl::StatusOr<Candidate> ReadCandidate(const view::SchemaView& view,
   ASSIGN_OR_RETURN(candidate.references,
                    view.References(sent, include_deleted));
   candidate.schema = sent;
-  // The parsers of most clients would fail on it.
+  // The parsers of most clients would fail on these.
   candidate.schema.set_text(
       std::string(absl::StripPrefix(sent.text(), "\xEF\xBB\xBF")));
+  if (sent.type() == v1::SCHEMA_TYPE_AVRO)
+    candidate.schema.set_text(schema::WithoutComments(candidate.schema.text()));
   std::set<std::string> references;
   for (int i = 0; i < sent.references_size(); ++i) {
     const image::SubjectVersion& target = *candidate.references[i];
@@ -87,20 +92,48 @@ absl::StatusOr<std::vector<v1::Incompatibility>> CompareWith(
   return found;
 }
 
+// Protobuf has no form with resolved references.
+v1::SchemaFormat ProtobufFormatFor(const v1::GetSchemaRequest& request) {
+  return request.format() == v1::SCHEMA_FORMAT_RESOLVED
+             ? v1::SCHEMA_FORMAT_SOURCE
+             : request.format();
+}
+
+std::string ProtobufText(const std::string& stored,
+                         const schema::ProtobufSchema& parsed,
+                         const schema::Imports& imports,
+                         v1::SchemaFormat format) {
+  if (format == schema::ProtobufSchema::FormatOf(stored)) return stored;
+  std::string text = parsed.TextIn(format);
+  if (format != v1::SCHEMA_FORMAT_SOURCE) return text;
+  // The printer cannot keep the order of all groups of proto2, and records name
+  // a message by its index. Confluent's clients also accept a descriptor.
+  const auto printed = schema::ProtobufSchema::Parse(text, imports);
+  const bool faithful =
+      printed.ok() &&
+      schema::CountDifferences((*printed)->FindMeaning(), parsed.FindMeaning());
+  return faithful ? text : stored;
+}
+
 }  // namespace
 
 bool NeedsConversion(const v1::Schema& schema,
                      const v1::GetSchemaRequest& request) {
+  if (schema.type() == v1::SCHEMA_TYPE_AVRO)
+    return request.format() == v1::SCHEMA_FORMAT_RESOLVED;
   if (schema.type() != v1::SCHEMA_TYPE_PROTOBUF ||
       request.format() == v1::SCHEMA_FORMAT_UNSPECIFIED)
     return false;
   return request.with_imports() ||
-         request.format() != schema::ProtobufSchema::FormatOf(schema.text());
+         ProtobufFormatFor(request) !=
+             schema::ProtobufSchema::FormatOf(schema.text());
 }
 
 absl::StatusOr<v1::GetSchemaResponse> FindSchema(
-    const view::SchemaView& view, const v1::GetSchemaRequest& request) {
+    const view::SchemaView& view, const v1::GetSchemaRequest& request,
+    VersionMatcher& matcher, absl::FunctionRef<bool()> expired) {
   if (!v1::SchemaFormat_IsValid(request.format()) ||
+      (request.accept_similar() && !request.has_equal_to()) ||
       (request.has_equal_to() && request.version() != 0) ||
       (!request.has_subject() &&
        (request.has_equal_to() || request.version() != 0))) {
@@ -116,6 +149,14 @@ absl::StatusOr<v1::GetSchemaResponse> FindSchema(
                      ReadCandidate(view, request.equal_to(), true));
     version = view.FindEqual(request.subject(), candidate.fingerprint,
                              request.include_deleted());
+    if (version == nullptr) {
+      ASSIGN_OR_RETURN(
+          version,
+          matcher.Find(view,
+                       {request.subject(), candidate.schema, *candidate.parsed,
+                        request.include_deleted(), request.accept_similar()},
+                       expired));
+    }
     if (version == nullptr)
       return MakeError(
           ErrorCode::kUnknownSchema,
@@ -133,10 +174,16 @@ absl::StatusOr<v1::GetSchemaResponse> FindSchema(
   if (request.with_imports())
     response.mutable_imports()->Add(imports.begin(), imports.end());
   if (!converts) return response;
+  if (found.type() == v1::SCHEMA_TYPE_AVRO) {
+    ASSIGN_OR_RETURN(const auto parsed,
+                     schema::AvroSchema::Parse(found.text(), imports));
+    ASSIGN_OR_RETURN(*found.mutable_text(), parsed->ResolvedText());
+    return response;
+  }
   ASSIGN_OR_RETURN(const auto parsed,
                    schema::ProtobufSchema::Parse(found.text(), imports));
-  if (request.format() != schema::ProtobufSchema::FormatOf(found.text()))
-    found.set_text(parsed->TextIn(request.format()));
+  found.set_text(
+      ProtobufText(found.text(), *parsed, imports, ProtobufFormatFor(request)));
   if (request.with_imports() &&
       request.format() == v1::SCHEMA_FORMAT_SERIALIZED)
     response.set_descriptor_set(parsed->DescriptorSet());
@@ -181,20 +228,27 @@ absl::StatusOr<v1::CheckSchemaResponse> CheckSchema(
 
 absl::StatusOr<PreparedRegistration> PrepareRegistration(
     const view::SchemaView& view, const v1::RegisterSchemaRequest& request,
-    absl::FunctionRef<bool()> expired) {
+    VersionMatcher& matcher, absl::FunctionRef<bool()> expired) {
   RETURN_IF_ERROR(view.CheckMayRegister(request));
   const std::string& subject = request.subject();
   const bool imports = request.id() != 0;
   ASSIGN_OR_RETURN(Candidate candidate,
                    ReadCandidate(view, request.schema(), imports));
   PreparedRegistration prepared;
-  if (const auto* const known =
-          view.FindEqual(subject, candidate.fingerprint, false);
-      known != nullptr && !imports) {
-    prepared.known = view.Describe(*known);
-    return prepared;
+  if (!imports) {
+    const auto* known = view.FindEqual(subject, candidate.fingerprint, false);
+    if (known == nullptr) {
+      ASSIGN_OR_RETURN(
+          known,
+          matcher.Find(view, {subject, candidate.schema, *candidate.parsed},
+                       expired));
+    }
+    if (known != nullptr) {
+      prepared.known = view.Describe(*known);
+      return prepared;
+    }
+    RETURN_IF_ERROR(view.CheckWritable(subject));
   }
-  if (!imports) RETURN_IF_ERROR(view.CheckWritable(subject));
   const v1::CompatibilityLevel level =
       imports ? v1::COMPATIBILITY_LEVEL_NONE
               : view.state().EffectiveSettings(subject).level();

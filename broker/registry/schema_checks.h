@@ -1,7 +1,7 @@
 // The parts of the registry's calls that parse schemas.
 //
 // Each function checks the caller's rights first, and depends only on its
-// arguments. `expired` ends a long check of compatibility.
+// arguments. `expired` ends a long check or search.
 #ifndef BARNABAS_BROKER_REGISTRY_SCHEMA_CHECKS_H_
 #define BARNABAS_BROKER_REGISTRY_SCHEMA_CHECKS_H_
 
@@ -10,12 +10,14 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "barnabas/internal/v1/schema_store.pb.h"
+#include "broker/registry/version_matcher.h"
 #include "metadata/view/schema_view.h"
 
 namespace barnabas::broker {
 
 absl::StatusOr<v1::GetSchemaResponse> FindSchema(
-    const view::SchemaView& view, const v1::GetSchemaRequest& request);
+    const view::SchemaView& view, const v1::GetSchemaRequest& request,
+    VersionMatcher& matcher, absl::FunctionRef<bool()> expired);
 // Whether FindSchema needs a parser to answer with this schema.
 bool NeedsConversion(const v1::Schema& schema,
                      const v1::GetSchemaRequest& request);
@@ -31,7 +33,7 @@ struct PreparedRegistration {
 };
 absl::StatusOr<PreparedRegistration> PrepareRegistration(
     const view::SchemaView& view, const v1::RegisterSchemaRequest& request,
-    absl::FunctionRef<bool()> expired);
+    VersionMatcher& matcher, absl::FunctionRef<bool()> expired);
 
 }  // namespace barnabas::broker
 

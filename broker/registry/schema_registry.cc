@@ -162,10 +162,11 @@ class SchemaRegistry::Job : public std::enable_shared_from_this<Job> {
 void SchemaRegistry::Call(const access::Caller& caller,
                           const v1::RegisterSchemaRequest& request,
                           const Done<v1::RegisterSchemaResponse>& done) {
-  const auto work = [request, done](Job& job, const view::SchemaView& view) {
-    ASSIGN_OR_RETURN(
-        PreparedRegistration prepared,
-        PrepareRegistration(view, request, [&] { return job.IsExpired(); }));
+  const auto work = [this, request, done](Job& job,
+                                          const view::SchemaView& view) {
+    ASSIGN_OR_RETURN(PreparedRegistration prepared,
+                     PrepareRegistration(view, request, matcher_,
+                                         [&] { return job.IsExpired(); }));
     if (prepared.known.has_value()) {
       v1::RegisterSchemaResponse response;
       *response.mutable_registered() = *prepared.known;
@@ -201,12 +202,14 @@ void SchemaRegistry::Call(const access::Caller& caller,
     const view::SchemaView view(*image, caller);
     const auto found = view.FindRequested(request);
     if (found.ok() && !NeedsConversion(view.SchemaOf(**found), request))
-      return done(FindSchema(view, request));
+      return done(FindSchema(view, request, matcher_, [] { return false; }));
   }
   std::make_shared<Job>(this, &reads_, caller, request, done)
-      ->StartRead(done, [request](Job&, const view::SchemaView& view) {
-        return FindSchema(view, request);
-      });
+      ->StartRead(done,
+                  [this, request](Job& job, const view::SchemaView& view) {
+                    return FindSchema(view, request, matcher_,
+                                      [&] { return job.IsExpired(); });
+                  });
 }
 
 void SchemaRegistry::Call(const access::Caller& caller,

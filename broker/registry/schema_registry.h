@@ -22,6 +22,7 @@
 #include "broker/authentication/fair_worker.h"
 #include "broker/cluster/admin_forwarder.h"
 #include "broker/cluster/metadata_catch_up.h"
+#include "broker/registry/version_matcher.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/types/units.h"
 
@@ -81,6 +82,7 @@ class SchemaRegistry {
 
   const Deps deps_;
 
+  VersionMatcher matcher_;
   std::atomic<bool> stopping_ = false;
   absl::Mutex mutex_;
   int64_t pending_bytes_ ABSL_GUARDED_BY(mutex_) = 0;

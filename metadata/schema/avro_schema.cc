@@ -216,6 +216,7 @@ class AvroParser {
     ASSIGN_OR_RETURN(type.aliases, AvroStrings(json, "aliases"));
     json.erase("namespace");
     json["name"] = type.name;
+    type.definition = &json;
     return &type;
   }
 
@@ -353,7 +354,7 @@ absl::StatusOr<std::unique_ptr<AvroSchema>> AvroSchema::Parse(
   AvroParser parser(&schema->types_, nullptr);
   const auto add = [&](const std::string& document) -> absl::Status {
     Json& json = *schema->documents_.emplace_back(std::make_shared<Json>());
-    ASSIGN_OR_RETURN(json, ReadJsonSchemaText(document));
+    ASSIGN_OR_RETURN(json, ReadJsonSchemaText(WithoutComments(document)));
     ASSIGN_OR_RETURN(schema->root_, parser.ReadDocument(json));
     return absl::OkStatus();
   };
@@ -366,7 +367,7 @@ absl::StatusOr<std::unique_ptr<AvroSchema>> AvroSchema::Parse(
 
 absl::StatusOr<std::vector<std::string>> AvroSchema::ReferenceNames(
     const std::string& text) {
-  ASSIGN_OR_RETURN(Json json, ReadJsonSchemaText(text));
+  ASSIGN_OR_RETURN(Json json, ReadJsonSchemaText(WithoutComments(text)));
   std::deque<AvroType> types;
   std::vector<std::string> names;
   RETURN_IF_ERROR(AvroParser(&types, &names).ReadDocument(json).status());

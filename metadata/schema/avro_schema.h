@@ -53,6 +53,9 @@ struct AvroType {
   Kind kind = Kind::kNull;
   // The full name, or that of the kind.
   std::string name = {};
+  // The object that defines a named type, with full names.
+  const nlohmann::json* definition = nullptr;
+  // The other names of a named type, as they were written.
   std::vector<std::string> aliases = {};
   // The branches of a union, or the one type in an array or map.
   std::vector<const AvroType*> items = {};
@@ -84,6 +87,7 @@ class AvroSchema final : public SingleValueSchema {
       const std::string& text);
 
   std::string Canonical() const override;
+  Meaning FindMeaning() const override;
   void CompareWithWriter(const ParsedSchema& writer,
                          Comparison& comparison) const override;
   absl::Status Decode(std::string_view payload,
@@ -96,6 +100,11 @@ class AvroSchema final : public SingleValueSchema {
   // for each field. Those that are not null get the JSON of their field.
   absl::Status DecodeFields(std::string_view payload,
                             absl::Span<std::string* const> wanted) const;
+
+  // Prints the schema with the types of its references, and with only the
+  // members that Avro's Java library keeps. It fails if the result would be
+  // nested too deeply.
+  absl::StatusOr<std::string> ResolvedText() const;
 
   // The fields whose default is not a value of their type.
   std::vector<std::string> InvalidDefaults() const;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/numbers.h"
@@ -14,6 +15,10 @@
 
 namespace barnabas::schema {
 namespace {
+
+// Confluent's registry adds this property when a registration names its
+// version.
+constexpr char kVersionProperty[] = "confluent:version";
 
 absl::StatusOr<int32_t> NumberIn(const Json& object, const char* name) {
   const Json& value = Member(object, name);
@@ -52,6 +57,18 @@ bool IsUnset(const Json& value) {
   return value.is_null() || value == false || value == "";
 }
 
+std::vector<std::string> ContractMembers(const Json& json) {
+  std::vector<std::string> names;
+  for (const char* const name :
+       {"metadata", "ruleSet", "schemaTagsToAdd", "schemaTagsToRemove"}) {
+    Json value = Member(json, name);
+    if (Member(value, "properties").is_object())
+      value["properties"].erase(kVersionProperty);
+    if (!IsUnset(value)) names.emplace_back(name);
+  }
+  return names;
+}
+
 absl::StatusOr<v1::SchemaVersion> FromConfluentJson(const Json& json) {
   if (!json.is_object())
     return MakeError(ErrorCode::kInvalidRequest,
@@ -62,15 +79,12 @@ absl::StatusOr<v1::SchemaVersion> FromConfluentJson(const Json& json) {
     return MakeError(ErrorCode::kInvalidRequest,
                      "\"references\" is " + Shown(references),
                      "send an array, or leave it out");
-  for (const char* const name :
-       {"metadata", "ruleSet", "schemaTagsToAdd", "schemaTagsToRemove"}) {
-    if (IsUnset(Member(json, name))) continue;
+  if (const auto contract = ContractMembers(json); !contract.empty())
     return MakeError(
         ErrorCode::kUnsupportedFeature,
-        absl::StrCat("\"", name,
+        absl::StrCat("\"", contract.front(),
                      "\" belongs to data contracts, which are not supported"),
-        "register the schema without it");
-  }
+        "register the schema without it, or import it with --drop-contracts");
   if (!Member(json, "schema").is_string())
     return InvalidSchema("\"schema\" is missing, or is not a string",
                          "send the text of the schema as one string, for "
@@ -97,7 +111,10 @@ absl::StatusOr<v1::SchemaVersion> FromConfluentJson(const Json& json) {
   ASSIGN_OR_RETURN(const int32_t id, NumberIn(json, "id"));
   ASSIGN_OR_RETURN(const int32_t number, NumberIn(json, "version"));
   version.set_id(std::max(id, 0));
-  version.set_version(std::max(number, 0));
+  ASSIGN_OR_RETURN(const int32_t noted,
+                   NumberIn(Member(Member(json, "metadata"), "properties"),
+                            kVersionProperty));
+  version.set_version(number > 0 ? number : std::max(noted, 0));
   version.set_subject(StringOf(Member(json, "subject")));
   version.set_guid(StringOf(Member(json, "guid")));
   version.set_deleted(Member(json, "deleted") == true);

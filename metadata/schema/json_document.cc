@@ -1,5 +1,6 @@
 #include "metadata/schema/json_document.h"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 
@@ -86,6 +87,27 @@ absl::StatusOr<Json> ReadJsonValue(std::string_view text) {
   if (CodeOf(json.status()) == ErrorCode::kLimitExceeded)
     return InvalidValue(std::string(json.status().message()));
   return json;
+}
+
+std::string WithoutComments(std::string text) {
+  bool quoted = false;
+  for (size_t i = 0; i + 1 < text.size(); ++i) {
+    if (text[i] == '"') quoted = !quoted;
+    if (quoted && text[i] == '\\') ++i;
+    if (quoted || text[i] != '/') continue;
+    size_t end = i;
+    if (text[i + 1] == '/') {
+      end = std::min(text.find_first_of("\r\n", i), text.size());
+    } else if (text[i + 1] == '*') {
+      end = text.find("*/", i + 2);
+      if (end == std::string::npos) break;
+      end += 2;
+    }
+    for (size_t at = i; at < end; ++at) {
+      if (text[at] != '\n') text[at] = ' ';
+    }
+  }
+  return text;
 }
 
 const Json& Member(const Json& object, const std::string& name) {

@@ -27,6 +27,10 @@ absl::StatusOr<Json> ReadJson(std::string_view text, int levels_max,
 absl::StatusOr<Json> ReadJsonSchemaText(std::string_view text);
 absl::StatusOr<Json> ReadJsonValue(std::string_view text);
 
+// Replaces // and /* */ comments with spaces, so that lines and columns stay.
+// Avro's Java library permits them. An unfinished comment is left as it is.
+std::string WithoutComments(std::string text);
+
 // Returns a null value if `object` is no object or lacks the member.
 const Json& Member(const Json& object, const std::string& name);
 // Returns an empty text if `value` is no string.

@@ -16,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "barnabas/v1/schemas.pb.h"
+#include "metadata/schema/meaning.h"
 #include "proto/types/units.h"
 
 namespace barnabas::schema {
@@ -70,6 +71,7 @@ class ParsedSchema {
 
   // Equal schemas have equal bytes here. Stored fingerprints depend on them.
   virtual std::string Canonical() const = 0;
+  virtual Meaning FindMeaning() const { return {Canonical()}; }
   // Reports what this schema cannot read. `writer` has the same type.
   virtual void CompareWithWriter(const ParsedSchema& writer,
                                  Comparison& comparison) const = 0;

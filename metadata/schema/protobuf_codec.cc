@@ -1,6 +1,7 @@
 #include "metadata/schema/protobuf_codec.h"
 
 #include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/type.pb.h>
 #include <google/protobuf/util/json_util.h>
 #include <google/protobuf/util/type_resolver_util.h>
 
@@ -12,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -24,6 +26,7 @@
 #include "absl/types/span.h"
 #include "metadata/schema/json_document.h"
 #include "metadata/schema/protobuf_imports.h"
+#include "metadata/schema/protobuf_source.h"
 #include "metadata/schema/value_text.h"
 #include "proto/types/status_macros.h"
 
@@ -155,7 +158,7 @@ class ProtobufDecoder {
         if (item.field == nullptr) continue;
         if (item.wire != WireOf(*item.field) &&
             !(item.wire == kSized && item.field->is_packable()))
-          Fail(absl::StrCat("field ", item.field->name(),
+          Fail(absl::StrCat("field ", WithWrittenNames(item.field->name()),
                             " is encoded as another type"));
         if (++item_count_ > kItemsMax)
           Fail("it has more than four million fields");
@@ -229,9 +232,11 @@ class ProtobufDecoder {
           Fail("its messages leave out more than 50 million fields of oneofs");
         continue;
       }
-      AppendString(
-          field.is_extension() ? "[" + field.full_name() + "]" : field.name(),
-          &json_);
+      if (field.is_extension()) {
+        AppendString("[" + field.full_name() + "]", &json_);
+      } else {
+        AppendString(WrittenName(field.name()), &json_);
+      }
       json_ += absent ? ":null" : ":";
       if (!absent) WriteField(field, own);
       json_ += ',';
@@ -407,12 +412,44 @@ Column::Kind ProtobufColumnKind(const pb::FieldDescriptor& field) {
   return name == "Value" ? kMixed : kNested;
 }
 
+// Gives the library's JSON parser the names that Decode prints.
+class WrittenNameResolver final : public pb::util::TypeResolver {
+ public:
+  explicit WrittenNameResolver(const pb::DescriptorPool* pool)
+      : types_(
+            pb::util::NewTypeResolverForDescriptorPool(kTypeUrlPrefix, pool)) {}
+
+  pb::util::Status ResolveMessageType(const std::string& url,
+                                      pb::Type* type) override {
+    const pb::util::Status status = types_->ResolveMessageType(url, type);
+    std::set<std::string> names;
+    for (pb::Field& field : *type->mutable_fields()) {
+      field.set_name(std::string(WrittenName(field.name())));
+      field.set_json_name(std::string(WrittenName(field.json_name())));
+      names.insert(field.name());
+    }
+    // The parser prefers JSON names, so one must not hide another field.
+    for (pb::Field& field : *type->mutable_fields()) {
+      if (names.contains(field.json_name())) field.set_json_name(field.name());
+    }
+    return status;
+  }
+
+  pb::util::Status ResolveEnumType(const std::string& url,
+                                   pb::Enum* type) override {
+    return types_->ResolveEnumType(url, type);
+  }
+
+ private:
+  const std::unique_ptr<pb::util::TypeResolver> types_;
+};
+
 class ProtobufCodec final : public ValueCodec {
  public:
   explicit ProtobufCodec(const pb::Descriptor* type)
       : type_(*type),
-        resolver_(pb::util::NewTypeResolverForDescriptorPool(
-            kTypeUrlPrefix, type->file()->pool())) {}
+        resolver_(std::make_unique<WrittenNameResolver>(type->file()->pool())) {
+  }
 
   absl::Status Decode(std::string_view payload,
                       std::string* json) const override {
@@ -440,8 +477,8 @@ class ProtobufCodec final : public ValueCodec {
   std::vector<Column> Columns() const override {
     std::vector<Column> columns(type_.field_count());
     for (int i = 0; i < type_.field_count(); ++i)
-      columns[i] = {type_.field(i)->name(), ProtobufColumnKind(*type_.field(i)),
-                    true};
+      columns[i] = {WithWrittenNames(type_.field(i)->name()),
+                    ProtobufColumnKind(*type_.field(i)), true};
     return columns;
   }
 

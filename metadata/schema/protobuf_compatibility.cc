@@ -21,15 +21,15 @@ class ProtobufRules {
       bool all = true;
       for (int i = 0; i < reader.field_count(); ++i) {
         const Field& field = *reader.field(i);
-        all &= check_.At(field.name(), [&] {
+        all &= check_.At(WrittenName(field.name()), [&] {
           return ReadsField(field, writer.FindFieldByNumber(field.number()));
         });
       }
       for (int i = 0; i < writer.field_count(); ++i) {
         const Field& field = *writer.field(i);
         if (reader.FindFieldByNumber(field.number()) == nullptr)
-          all &=
-              check_.At(field.name(), [&] { return MayLack(reader, field); });
+          all &= check_.At(WrittenName(field.name()),
+                           [&] { return MayLack(reader, field); });
       }
       for (int i = 0; i < reader.real_oneof_decl_count(); ++i) {
         const pb::OneofDescriptor& oneof = *reader.oneof_decl(i);
@@ -134,8 +134,8 @@ class ProtobufRules {
            field->containing_oneof() == first->containing_oneof()))
         continue;
       return check_.Refuse(
-          absl::StrCat("$WRITER can set both ", first->name(), " and ",
-                       field->name(),
+          absl::StrCat("$WRITER can set both ", WithWrittenNames(first->name()),
+                       " and ", WithWrittenNames(field->name()),
                        ", but this oneof of $READER keeps only one"),
           "leave existing fields where they are, and add new ones");
     }

@@ -1,5 +1,6 @@
 #include "metadata/schema/protobuf_imports.h"
 
+#include <glog/logging.h>
 #include <google/protobuf/any.pb.h>
 #include <google/protobuf/api.pb.h>
 #include <google/protobuf/descriptor.pb.h>
@@ -10,11 +11,13 @@
 #include <google/protobuf/timestamp.pb.h>
 #include <google/protobuf/wrappers.pb.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "metadata/schema/protobuf_source.h"
 
 namespace barnabas::schema {
 namespace {
@@ -98,7 +101,67 @@ constexpr std::pair<const char*, const char*> kBuiltInFiles[] = {
      "3; int32 nanos = 4; }"},
 };
 
+// What descriptor.proto has gained after Protobuf 3.21, as far as a file with
+// proto2 or proto3 can use it.
+constexpr char kNewerDescriptorTypes[] =
+    "syntax = 'proto2';"
+    "enum Edition { EDITION_UNKNOWN = 0; EDITION_LEGACY = 900; EDITION_PROTO2 "
+    "= 998; EDITION_PROTO3 = 999; EDITION_2023 = 1000; EDITION_2024 = 1001; "
+    "EDITION_MAX = 2147483647; }"
+    "message FeatureSet { extensions 1000 to 10000; }"
+    "message MessageOptions { optional bool "
+    "deprecated_legacy_json_field_conflicts = 11; }"
+    "message EnumOptions { optional bool "
+    "deprecated_legacy_json_field_conflicts = 6; }"
+    "message EnumValueOptions { optional bool debug_redact = 3; optional "
+    "FieldOptions.FeatureSupport feature_support = 4; }"
+    "message FieldOptions { optional bool debug_redact = 16; optional "
+    "OptionRetention retention = 17; repeated OptionTargetType targets = 19; "
+    "repeated EditionDefault edition_defaults = 20; optional FeatureSupport "
+    "feature_support = 22;"
+    "enum OptionRetention { RETENTION_UNKNOWN = 0; RETENTION_RUNTIME = 1; "
+    "RETENTION_SOURCE = 2; }"
+    "enum OptionTargetType { TARGET_TYPE_UNKNOWN = 0; TARGET_TYPE_FILE = 1; "
+    "TARGET_TYPE_EXTENSION_RANGE = 2; TARGET_TYPE_MESSAGE = 3; "
+    "TARGET_TYPE_FIELD = 4; TARGET_TYPE_ONEOF = 5; TARGET_TYPE_ENUM = 6; "
+    "TARGET_TYPE_ENUM_ENTRY = 7; TARGET_TYPE_SERVICE = 8; TARGET_TYPE_METHOD = "
+    "9; }"
+    "message EditionDefault { optional Edition edition = 3; optional string "
+    "value = 2; }"
+    "message FeatureSupport { optional Edition edition_introduced = 1; "
+    "optional Edition edition_deprecated = 2; optional string "
+    "deprecation_warning = 3; optional Edition edition_removed = 4; optional "
+    "string removal_error = 5; } }"
+    "message ExtensionRangeOptions { repeated Declaration declaration = 2; "
+    "optional VerificationState verification = 3;"
+    "enum VerificationState { DECLARATION = 0; UNVERIFIED = 1; }"
+    "message Declaration { optional int32 number = 1; optional string "
+    "full_name = 2; optional string type = 3; optional bool reserved = 5; "
+    "optional bool repeated = 6; } }";
+
+google::protobuf::FileDescriptorProto MakeCurrentDescriptorFile() {
+  namespace pb = google::protobuf;
+  pb::FileDescriptorProto file;
+  pb::FileOptions::descriptor()->file()->CopyTo(&file);
+  ProtoSource newer;
+  CHECK(newer.Read(kNewerDescriptorTypes).ok()) << "built-in types are valid";
+  file.mutable_enum_type()->MergeFrom(newer.file().enum_type());
+  for (const pb::DescriptorProto& each : newer.file().message_type()) {
+    auto& messages = *file.mutable_message_type();
+    const auto known =
+        std::ranges::find(messages, each.name(), &pb::DescriptorProto::name);
+    (known == messages.end() ? *messages.Add() : *known).MergeFrom(each);
+  }
+  return file;
+}
+
 }  // namespace
+
+const google::protobuf::FileDescriptorProto& CurrentDescriptorFile() {
+  static const auto& file =
+      *new google::protobuf::FileDescriptorProto(MakeCurrentDescriptorFile());
+  return file;
+}
 
 const google::protobuf::FileDescriptor* WellKnownFile(const std::string& name) {
   namespace pb = google::protobuf;

@@ -1,10 +1,6 @@
 #include "metadata/schema/protobuf_schema.h"
 
-#include <google/protobuf/compiler/parser.h>
 #include <google/protobuf/descriptor.pb.h>
-#include <google/protobuf/io/tokenizer.h>
-#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
-#include <google/protobuf/stubs/logging.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -25,9 +21,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
 #include "metadata/schema/protobuf_codec.h"
 #include "metadata/schema/protobuf_imports.h"
+#include "metadata/schema/protobuf_meaning.h"
 #include "metadata/schema/value_text.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -39,230 +35,13 @@ namespace {
 
 // Confluent's registry gives the file this name, and clients expect one.
 constexpr char kOwnFileName[] = "default";
-// libprotobuf copies the full name of a message into each of its fields, and
-// compares ranges and options in pairs.
-constexpr size_t kFullNameBytesMax = 512;
-constexpr int kRangesMax = 1000;
+constexpr char kDescriptorFileName[] = "google/protobuf/descriptor.proto";
 
-// Parses one file, and keeps the first error of the parser or of the pool.
-class ProtoSource final : public pb::io::ErrorCollector,
-                          public pb::DescriptorPool::ErrorCollector {
- public:
-  absl::Status Read(const std::string& text) {
-    serialized_ =
-        ProtobufSchema::FormatOf(text) == v1::SCHEMA_FORMAT_SERIALIZED;
-    if (!serialized_) {
-      RETURN_IF_ERROR(ReadSource(text));
-    } else if (std::string bytes; !absl::Base64Unescape(text, &bytes) ||
-                                  !file_.ParseFromString(bytes)) {
-      return InvalidSchema(
-          "the text is neither a .proto file nor a FileDescriptorProto in "
-          "base64");
-    }
-    if (file_.syntax() == "editions") return NoEditions();
-    file_.clear_source_code_info();
-    file_.clear_name();
-    return CheckLimits(file_, file_.package().size());
-  }
-
-  pb::FileDescriptorProto& file() { return file_; }
-  absl::Status error() const {
-    return InvalidSchema(std::string(absl::StripSuffix(error_, ".")));
-  }
-
-  // Other registries accept options that no import defines, and newer versions
-  // of Protobuf have further ones. No encoding depends on them. After the pool
-  // has refused such an option, this removes them and returns their bytes.
-  std::string TakeUnknownOptions() {
-    std::string taken;
-    if (unknown_option_) TakeOptions(file_, "", taken);
-    if (!taken.empty()) error_.clear();
-    return taken;
-  }
-
-  void AddError(int line, pb::io::ColumnNumber column,
-                const std::string& message) override {
-    if (error_.empty())
-      error_ = absl::StrCat("line ", line + 1, ", column ", column + 1, ": ",
-                            message);
-  }
-
-  void AddError(const std::string&, const std::string& element,
-                const pb::Message* part, ErrorLocation location,
-                const std::string& message) override {
-    unknown_option_ |= location == OPTION_NAME;
-    int line = 0;
-    int column = 0;
-    if (locations_.Find(part, location, &line, &column))
-      AddError(line, column, message);
-    if (error_.empty()) error_ = element + ": " + message;
-  }
-
- private:
-  static absl::Status NoEditions() {
-    return InvalidSchema("editions of Protobuf are not supported",
-                         "use syntax = \"proto3\" or \"proto2\"");
-  }
-
-  static absl::Status TooLarge(const std::string& what) {
-    return MakeError(ErrorCode::kLimitExceeded, what, "simplify the schema");
-  }
-
-  absl::Status ReadSource(const std::string& text) {
-    // The parser is recursive, and has no limit of its own.
-    pb::io::ArrayInputStream counted(text.data(),
-                                     static_cast<int>(text.size()));
-    pb::io::Tokenizer words(&counted, this);
-    for (int braces = 0, angles = 0, count = 0; words.Next(); ++count) {
-      const std::string& word = words.current().text;
-      if (count == 0 && word == "edition") return NoEditions();
-      braces = std::max(0, braces + (word == "{") - (word == "}"));
-      angles = std::max(0, angles + (word == "<") - (word == ">"));
-      if (std::max(braces, angles) > kSchemaLevelsMax) return NestedTooDeeply();
-    }
-    if (!error_.empty()) return error();
-    pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
-    pb::io::Tokenizer tokens(&input, this);
-    pb::compiler::Parser parser;
-    parser.RecordErrorsTo(this);
-    parser.RecordSourceLocationsTo(&locations_);
-    return parser.Parse(&tokens, &file_) ? absl::OkStatus() : error();
-  }
-
-  static void TakeOptions(pb::Message& part, const std::string& owner,
-                          std::string& taken) {
-    const pb::Reflection& reflection = *part.GetReflection();
-    std::vector<const pb::FieldDescriptor*> fields;
-    reflection.ListFields(part, &fields);
-    std::string name = owner;
-    for (const pb::FieldDescriptor* const field : fields) {
-      if (field->message_type() == nullptr) {
-        if (field->name() == "name")
-          name += "." + reflection.GetString(part, field);
-        continue;
-      }
-      if (!field->is_repeated()) {
-        TakeOptions(*reflection.MutableMessage(&part, field), name, taken);
-        continue;
-      }
-      for (int i = reflection.FieldSize(part, field); i-- > 0;) {
-        pb::Message& item = *reflection.MutableRepeatedMessage(&part, field, i);
-        const auto* const option =
-            dynamic_cast<pb::UninterpretedOption*>(&item);
-        if (option == nullptr) {
-          TakeOptions(item, name, taken);
-        } else if (option->name(0).is_extension() ||
-                   part.GetDescriptor()->FindFieldByName(
-                       option->name(0).name_part()) == nullptr) {
-          absl::StrAppend(&taken, name, option->SerializeAsString());
-          reflection.SwapElements(&part, field, i,
-                                  reflection.FieldSize(part, field) - 1);
-          reflection.RemoveLast(&part, field);
-        }
-      }
-    }
-  }
-
-  // The pool would report each pair of overlapping ranges.
-  static absl::Status CheckRanges(const pb::Message& part) {
-    std::vector<std::pair<int64_t, int64_t>> ranges;
-    const auto add = [&](const auto& list, int64_t inclusive) {
-      for (const auto& each : list)
-        ranges.emplace_back(each.start(), each.end() + inclusive);
-    };
-    if (const auto* const message =
-            dynamic_cast<const pb::DescriptorProto*>(&part)) {
-      add(message->reserved_range(), 0);
-      add(message->extension_range(), 0);
-    } else if (const auto* const values =
-                   dynamic_cast<const pb::EnumDescriptorProto*>(&part)) {
-      add(values->reserved_range(), 1);
-    }
-    if (ranges.size() > kRangesMax)
-      return TooLarge("a type has more than 1,000 ranges of numbers");
-    std::ranges::sort(ranges);
-    for (size_t i = 1; i < ranges.size(); ++i) {
-      if (ranges[i].first < ranges[i - 1].second)
-        return InvalidSchema(absl::StrCat(
-            "two ranges of a type contain the number ", ranges[i].first));
-    }
-    return absl::OkStatus();
-  }
-
-  absl::Status CheckLimits(const pb::Message& part, size_t name_bytes) const {
-    // Its value is a text whose nesting nobody has checked.
-    if (serialized_ &&
-        part.GetDescriptor() == pb::UninterpretedOption::descriptor())
-      return InvalidSchema("the descriptor has an uninterpreted option",
-                           "compile it with protoc, or send the source");
-    RETURN_IF_ERROR(CheckRanges(part));
-    const pb::Reflection& reflection = *part.GetReflection();
-    std::vector<const pb::FieldDescriptor*> fields;
-    reflection.ListFields(part, &fields);
-    for (const pb::FieldDescriptor* const field : fields) {
-      const std::string& name = field->name();
-      if (field->message_type() == nullptr) {
-        const bool is_name = !field->is_repeated() &&
-                             (name == "name" || name == "type_name" ||
-                              name == "extendee" || name == "name_part");
-        const size_t bytes =
-            is_name ? reflection.GetString(part, field).size() : 0;
-        if (name == "name") name_bytes += bytes;
-        if (std::max(bytes, name_bytes) > kFullNameBytesMax)
-          return TooLarge("a full name has more than 512 bytes");
-      } else if (!field->is_repeated()) {
-        RETURN_IF_ERROR(CheckLimits(reflection.GetMessage(part, field), 0));
-      } else {
-        const int count = reflection.FieldSize(part, field);
-        if (name == "name" && count > kSchemaLevelsMax)
-          return NestedTooDeeply();
-        if (name == "uninterpreted_option" && count > kRangesMax)
-          return TooLarge("an element has more than 1,000 options");
-        for (int i = 0; i < count; ++i)
-          RETURN_IF_ERROR(CheckLimits(
-              reflection.GetRepeatedMessage(part, field, i), name_bytes));
-      }
-    }
-    return absl::OkStatus();
-  }
-
-  // The library would write its warnings about the file to standard error.
-  const pb::LogSilencer silencer_;
-  bool serialized_ = false;
-  bool unknown_option_ = false;
-  pb::FileDescriptorProto file_;
-  pb::compiler::SourceLocationTable locations_;
-  std::string error_;
-};
-
-std::string DefaultJsonName(const std::string& name) {
-  std::string result;
-  for (size_t i = 0; i < name.size(); ++i) {
-    if (name[i] != '_')
-      result +=
-          i > 0 && name[i - 1] == '_' ? absl::ascii_toupper(name[i]) : name[i];
-  }
-  return result;
-}
-
-// Some generators write the default JSON names, and others do not.
-template <typename Scope>
-void ClearDefaultJsonNames(Scope& scope) {
-  const auto clear = [](auto& fields) {
-    for (pb::FieldDescriptorProto& field : fields) {
-      if (field.json_name() == DefaultJsonName(field.name()))
-        field.clear_json_name();
-    }
-  };
-  clear(*scope.mutable_extension());
-  if constexpr (std::is_same_v<Scope, pb::DescriptorProto>) {
-    clear(*scope.mutable_field());
-    for (auto& nested : *scope.mutable_nested_type())
-      ClearDefaultJsonNames(nested);
-  } else {
-    for (auto& message : *scope.mutable_message_type())
-      ClearDefaultJsonNames(message);
-  }
+pb::FileDescriptorProto CopyOf(const pb::FileDescriptor& file) {
+  pb::FileDescriptorProto copy;
+  file.CopyTo(&copy);
+  RestoreWrittenNames(copy);
+  return copy;
 }
 
 // Clients disagree about the places of the entries of maps among nested
@@ -346,6 +125,8 @@ std::pair<SourceLines::iterator, SourceLines::iterator> RestoreOrder(
           std::find_if(std::next(target), last, [&](absl::string_view line) {
             return absl::StartsWith(line, inner + "map<");
           });
+      // The options of a field can have several lines.
+      while (target != last && !absl::EndsWith(*target, ";")) ++target;
       continue;
     }
     const auto [first, end] =
@@ -408,16 +189,19 @@ absl::Status ProtobufSchema::Build(const std::string& name,
   ProtoSource source;
   RETURN_IF_ERROR(source.Read(text));
   source.file().set_name(name);
-  ClearDefaultJsonNames(source.file());
   const std::optional<std::string> unknown =
       ReplaceUnknownImports(source.file(), imports);
   for (const std::string& each : source.file().dependency())
     RETURN_IF_ERROR(WithContext(BuildImport(each, imports, open),
                                 "import " + Excerpt(each)));
+  format_ = FormatOf(text);
+  taken_options_ = source.TakeUnknownOptions();
   files_.push_back(pool_.BuildFileCollectingErrors(source.file(), &source));
-  unknown_options_ = source.TakeUnknownOptions();
-  if (!unknown_options_.empty())
-    files_.back() = pool_.BuildFileCollectingErrors(source.file(), &source);
+  if (files_.back() == nullptr && taken_options_.empty()) {
+    taken_options_ = source.TakeUnknownOptions();
+    if (!taken_options_.empty())
+      files_.back() = pool_.BuildFileCollectingErrors(source.file(), &source);
+  }
   if (files_.back() != nullptr) return absl::OkStatus();
   if (!unknown.has_value()) return source.error();
   return InvalidSchema(
@@ -431,10 +215,10 @@ absl::Status ProtobufSchema::BuildImport(const std::string& name,
                                          std::set<std::string>& open) {
   if (pool_.FindFileByName(name) != nullptr) return absl::OkStatus();
   std::string text = BuiltInText(name);
-  if (const pb::FileDescriptor* const known = WellKnownFile(name)) {
-    pb::FileDescriptorProto file;
-    known->CopyTo(&file);
-    text = absl::Base64Escape(file.SerializeAsString());
+  if (name == kDescriptorFileName) {
+    text = absl::Base64Escape(CurrentDescriptorFile().SerializeAsString());
+  } else if (const pb::FileDescriptor* const known = WellKnownFile(name)) {
+    text = absl::Base64Escape(CopyOf(*known).SerializeAsString());
   } else if (const auto given =
                  std::ranges::find(imports, name, &v1::SchemaImport::name);
              given != imports.end()) {
@@ -444,8 +228,7 @@ absl::Status ProtobufSchema::BuildImport(const std::string& name,
 }
 
 std::string ProtobufSchema::Canonical() const {
-  pb::FileDescriptorProto file;
-  files_.back()->CopyTo(&file);
+  pb::FileDescriptorProto file = CopyOf(*files_.back());
   // Printers of .proto files change these orders, which no encoding depends on.
   const auto sort_by = [](auto* list, auto key) {
     std::stable_sort(list->pointer_begin(), list->pointer_end(),
@@ -466,21 +249,42 @@ std::string ProtobufSchema::Canonical() const {
     });
     open.insert(open.end(), nested->pointer_begin(), nested->pointer_end());
   }
-  return file.SerializeAsString() + unknown_options_;
+  std::string bytes = file.SerializeAsString();
+  for (const TakenOption& each : taken_options_)
+    absl::StrAppend(&bytes, each.owner, each.option.SerializeAsString());
+  return bytes;
+}
+
+void ProtobufSchema::DefineStandardOptions() const {
+  if (pool_.FindFileByName(kDescriptorFileName) != nullptr) return;
+  // This fails if the schema defines these types itself. The newer options then
+  // count as undefined.
+  ProtoSource errors;
+  pool_.BuildFileCollectingErrors(CurrentDescriptorFile(), &errors);
+}
+
+Meaning ProtobufSchema::FindMeaning() const {
+  DefineStandardOptions();
+  pb::FileDescriptorProto file = CopyOf(*files_.back());
+  RestoreOptions(taken_options_, pool_, /*with_undefined=*/true, file);
+  Meaning meaning = MeaningOf(*files_.back(), file);
+  meaning.format = format_;
+  return meaning;
 }
 
 std::string ProtobufSchema::TextIn(v1::SchemaFormat format) const {
+  DefineStandardOptions();
   if (format == v1::SCHEMA_FORMAT_SOURCE)
-    return ToUtf8(SourceOf(*files_.back()));
-  pb::FileDescriptorProto file;
-  files_.back()->CopyTo(&file);
+    return ToUtf8(WithWrittenNames(SourceOf(*files_.back())));
+  pb::FileDescriptorProto file = CopyOf(*files_.back());
+  RestoreOptions(taken_options_, pool_, /*with_undefined=*/false, file);
   return absl::Base64Escape(file.SerializeAsString());
 }
 
 std::string ProtobufSchema::DescriptorSet() const {
   pb::FileDescriptorSet set;
   for (const pb::FileDescriptor* const file : files_)
-    file->CopyTo(set.add_file());
+    *set.add_file() = CopyOf(*file);
   return set.SerializeAsString();
 }
 

@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "metadata/schema/parsed_schema.h"
+#include "metadata/schema/protobuf_source.h"
 
 namespace barnabas::schema {
 
@@ -30,6 +31,7 @@ class ProtobufSchema final : public ParsedSchema {
   static v1::SchemaFormat FormatOf(std::string_view text);
 
   std::string Canonical() const override;
+  Meaning FindMeaning() const override;
   void CompareWithWriter(const ParsedSchema& writer,
                          Comparison& comparison) const override;
   absl::StatusOr<const ValueCodec*> CodecAt(
@@ -48,12 +50,15 @@ class ProtobufSchema final : public ParsedSchema {
   absl::Status BuildImport(const std::string& name, const Imports& imports,
                            std::set<std::string>& open);
   const ValueCodec* CodecOf(const google::protobuf::Descriptor* type) const;
+  // Adds descriptor.proto to the pool, which is needed only to read options.
+  void DefineStandardOptions() const;
 
-  google::protobuf::DescriptorPool pool_;
+  mutable google::protobuf::DescriptorPool pool_;
   // The last one is the schema itself.
   std::vector<const google::protobuf::FileDescriptor*> files_;
-  // What the last file has lost, for its canonical form.
-  std::string unknown_options_;
+  // The format of the last file, and the options that it has lost.
+  v1::SchemaFormat format_ = v1::SCHEMA_FORMAT_UNSPECIFIED;
+  std::vector<TakenOption> taken_options_;
   mutable std::map<const google::protobuf::Descriptor*,
                    std::unique_ptr<ValueCodec>>
       codecs_;

@@ -37,6 +37,9 @@ inline void CheckSchemaInput(v1::SchemaType type, FuzzInput input) {
   if (!IsUtf8(AsStd(parsed.status().message()))) Die("an error is UTF-8");
   if (!parsed.ok()) return;
   const schema::ParsedSchema& next = **parsed;
+  const schema::Meaning meaning = next.FindMeaning();
+  if (schema::CountDifferences(meaning, meaning) != 0)
+    Die("a schema means the same as itself");
   if (const auto earlier = schema::Parse(type, parts[1], {}); earlier.ok()) {
     int calls = 0;
     const auto found = schema::CheckCompatibility(

@@ -2,6 +2,7 @@
 
 import base64
 import contextlib
+import itertools
 import json
 import os
 import shlex
@@ -13,7 +14,7 @@ from pathlib import Path
 
 from harness import dev_cluster
 from harness.commands import ask, run, wait_for
-from rest import call, record, urls
+from rest import call, other_registry, record, urls
 
 FINGERPRINTS = json.loads(
     Path(__file__).with_name('fingerprints.json').read_text())
@@ -37,6 +38,7 @@ FILES = {
             'id': {'type': 'integer'}, 'zip': {'type': 'string'},
             'to': {'$ref': 'to.json'}}}, indent=1),
         'lib/to.json': '{"type": "object", "required": ["n"]}'}}
+OPTIONS = 'syntax = "proto3"; message M {{ string a = 1 [{}]; }}'
 
 
 def lines(values):
@@ -161,6 +163,99 @@ class RegistryTest(unittest.TestCase):
             for text in case['texts']:
                 self.assertEqual(case['guid'], self.register(
                     case['name'], text, **case['fields'])['guid'], text)
+
+    def test_every_form_that_the_registry_returns_is_found_again(self):
+        for kind, files in FILES.items():
+            for name, text in files.items():
+                Path(name).write_text(text)
+            run(f'barnabas schema register form-{kind} {next(iter(files))} '
+                '-I lib')
+        subjects = [f'form-{kind}' for kind in FILES]
+        for case in FINGERPRINTS:
+            subjects.append(case['name'])
+            self.register(subjects[-1], case['texts'][-1], **case['fields'])
+        for name, text in (
+                ('options', OPTIONS.format('debug_redact = true, (x) = 1')),
+                ('groups', 'message M { optional group G=1 {} message N {} }')):
+            subjects += [f'source-{name}', f'descriptor-{name}']
+            self.register(subjects[-2], text, schemaType='PROTOBUF')
+            self.register(subjects[-1], self.rest(
+                'GET', f'/subjects/source-{name}/versions/1?format=serialized'
+            )['schema'], schemaType='PROTOBUF')
+        for subject, form in itertools.product(
+                subjects, ('default', 'serialized', 'resolved')):
+            found = self.rest(
+                'GET', f'/subjects/{subject}/versions/1?format={form}')
+            sent = {name: found[name] for name in
+                    ('schema', 'schemaType', 'references') if name in found}
+            for path in ('', '/versions'):
+                self.assertEqual(found['id'], self.rest(
+                    'POST', f'/subjects/{subject}{path}', sent)['id'], sent)
+
+    def test_java_finds_an_avro_schema_with_references_and_comments(self):
+        Path('lib/part.avsc').write_text('// A part.\n' + record('a.Part'))
+        Path('whole.avsc').write_text('/* All. */' + record(p='a.Part'))
+        run('barnabas schema register whole whole.avsc -I lib')
+        stored = self.rest('GET', '/subjects/whole/versions/1')
+        self.assertEqual(json.loads(record(p='a.Part')),
+                         json.loads(stored['schema']))
+        resolved = run('barnabas schema get whole --resolved').stdout
+        self.assertEqual(stored['id'], self.register('whole', resolved)['id'])
+        self.assertEqual(2, self.register(
+            'whole', resolved.replace('"p"', '"p","doc":"New."'))['version'])
+
+    def test_only_a_lookup_ignores_an_added_option(self):
+        def send(path, options):
+            return self.rest('POST', '/subjects/options' + path, {
+                'schema': OPTIONS.format(options), 'schemaType': 'PROTOBUF'})
+
+        send('/versions', 'deprecated = true')
+        added = 'deprecated = true, (x) = 1'
+        self.assertEqual(1, send('', added)['version'])
+        self.assertEqual(40403, send('', 'deprecated = false'))
+        Path('a.proto').write_text(OPTIONS.format(added))
+        self.assertEqual(2, ask(
+            'schema register options a.proto')['results'][0]['version'])
+        self.assertEqual(3, send('/versions', added + ', (y) = 1')['version'])
+        # The most similar version is found, although it is not the newest.
+        self.assertEqual(2, send('', added + ', (z) = 1')['version'])
+
+    def test_an_import_names_every_rule_that_it_drops(self):
+        def version(number, properties):
+            return {'subject': 'ruled', 'version': number, 'id': 8000 + number,
+                    'schema': '"int"', 'metadata': {'properties': {
+                        'confluent:version': str(number), **properties}}}
+
+        with other_registry({
+                '/subjects': ['ruled'], '/subjects/ruled/versions': [1, 2],
+                '/subjects/ruled/versions/1': version(1, {}),
+                '/subjects/ruled/versions/2': version(2, {'owner': 'sales'}),
+                '/mode/ruled': {'mode': 'READONLY'},
+                '/config/ruled': {
+                    'compatibilityLevel': 'FULL', 'validateFields': False,
+                    'defaultRuleSet': {'domainRules': [{'name': 'x'}]}},
+        }) as url:
+            command = f'barnabas dev run -- barnabas schema import --from {url}'
+            self.fails(command, '1 version is refused')
+            done = run(command + ' --drop-contracts')
+        for text in ('ruled:2: its "metadata" is not', 'READONLY is not',
+                     '"defaultRuleSet" is not', 'imported 2 versions'):
+            self.assertIn(text, done.stderr)
+        self.assertEqual(3, done.stderr.count('is not imported'), done.stderr)
+
+    def test_an_import_stops_at_a_full_registry_and_continues_later(self):
+        Path('all.json').write_text(json.dumps([
+            {'subject': f's{i}', 'version': 1, 'id': i,
+             'schema': record(f'R{i}', a=('string', 'x' * 30_000))}
+            for i in range(1, 6)]))
+        Path('steps').write_text("""
+            barnabas config set cluster schema.registry.bytes=64KiB
+            if barnabas schema import all.json 2> errors; then exit 1; fi
+            [ "$(grep -c schema.registry.bytes errors)" = 1 ]
+            barnabas config set cluster schema.registry.bytes=1MiB
+            barnabas schema import all.json 2>&1 | grep 'imported 3'
+            """)
+        run('barnabas dev run -- bash -e steps')
 
     def test_transitive_levels_look_at_all_versions(self):
         for fields in ({'a': 'int'}, {}):

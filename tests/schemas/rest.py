@@ -2,7 +2,9 @@
 
 import contextlib
 import http.client
+import http.server
 import json
+import threading
 
 from harness.commands import ask
 
@@ -20,6 +22,27 @@ def call(url, method, path, body=None, headers=None):
         return answer
     assert str(answer['error_code']).startswith(str(response.status)), answer
     return answer['error_code']
+
+
+@contextlib.contextmanager
+def other_registry(answers):
+    """Serves the JSON of `answers` by path, and yields its URL."""
+    class Handler(http.server.BaseHTTPRequestHandler):
+
+        def do_GET(self):
+            path = self.path.partition('?')[0]
+            self.send_response(200 if path in answers else 404)
+            self.end_headers()
+            self.wfile.write(json.dumps(answers.get(path)).encode())
+
+    with http.server.HTTPServer(('127.0.0.1', 0), Handler) as server:
+        thread = threading.Thread(target=server.serve_forever)
+        thread.start()
+        try:
+            yield f'http://127.0.0.1:{server.server_port}'
+        finally:
+            server.shutdown()
+            thread.join()
 
 
 def urls():

@@ -95,8 +95,9 @@ class _Registration:
                   'text': base64.b64encode(file.serialized_pb).decode()}
         # A lookup needs only the right to read the subject.
         try:
-            return self._cluster.call('Schemas/GetSchema', self._timeout,
-                                      subject=subject, equal_to=schema).found
+            return self._cluster.call(
+                'Schemas/GetSchema', self._timeout, subject=subject,
+                equal_to=schema, accept_similar=not self._registers).found
         except (NotFoundError, PermissionDeniedError):
             if not self._registers:
                 raise

@@ -169,6 +169,18 @@ TEST(ParsedSchemaTest, UndefinedOptionsAreAcceptedAndCompared) {
   EXPECT_THAT(first, testing::StartsWith(canonical("packed=true")));
 }
 
+TEST(ParsedSchemaTest, FieldsWithSimilarNamesKeepTheirValues) {
+  const std::string text =
+      "syntax='proto3'; message M { int32 user_name=1; int32 username=2; int32 "
+      "use_rname=3; map<string,int32> userName=4; }";
+  const std::string json =
+      "{'user_name':1,'username':2,'use_rname':3,'userName':{'a':4}}";
+  EXPECT_EQ(Stored(kProtobuf, text, json), json);
+  EXPECT_THAT(
+      ErrorOf(kProtobuf, "syntax='proto3'; message M { bool a=1; bool a=2; }"),
+      HasSubstr("already defined"));
+}
+
 TEST(ParsedSchemaTest, AReferenceMayHaveAnotherNameThanItsImport) {
   Imports imports(2);
   imports[0].set_name("a.proto");

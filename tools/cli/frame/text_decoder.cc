@@ -280,6 +280,11 @@ std::string InputName(const std::string& path) {
 }
 
 absl::StatusOr<std::string> ReadTextFile(const std::string& path) {
+  return ReadTextFile(path, kMessageBytesMax);
+}
+
+absl::StatusOr<std::string> ReadTextFile(const std::string& path,
+                                         int64_t bytes_max) {
   const std::string name = InputName(path);
   std::ifstream file;
   if (path != "-") file.open(path, std::ios::binary);
@@ -292,10 +297,10 @@ absl::StatusOr<std::string> ReadTextFile(const std::string& path) {
          input.read(buffer.data(), buffer.size()).gcount() > 0) {
     decoded =
         decoder.Decode(std::string_view(buffer.data(), input.gcount()), &text);
-    if (static_cast<int64_t>(text.size()) > kMessageBytesMax) {
-      return UsageError(absl::StrCat(name, " is larger than ",
-                                     kMessageBytesMax / kMiB, "MiB"),
-                        "split the file");
+    if (static_cast<int64_t>(text.size()) > bytes_max) {
+      return UsageError(
+          absl::StrCat(name, " is larger than ", bytes_max / kMiB, "MiB"),
+          "split the file");
     }
   }
   if (decoded.ok() && !input.eof()) {

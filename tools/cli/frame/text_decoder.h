@@ -78,6 +78,8 @@ absl::StatusOr<std::string> DecodeText(std::string_view bytes);
 // Reads and decodes a file of at most kMessageBytesMax bytes, or standard input
 // for "-". All errors are usage errors that name the file.
 absl::StatusOr<std::string> ReadTextFile(const std::string& path);
+absl::StatusOr<std::string> ReadTextFile(const std::string& path,
+                                         int64_t bytes_max);
 // The name of that file in messages.
 std::string InputName(const std::string& path);
 

@@ -15,6 +15,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/schema_admin.h"
+#include "metadata/schema/json_document.h"
 #include "proto/types/error.h"
 #include "proto/types/schema_names.h"
 #include "proto/types/status_macros.h"
@@ -35,6 +36,7 @@ struct SchemaArguments {
   std::optional<int32_t> id;
   bool deleted = false;
   bool permanent = false;
+  bool resolved = false;
 };
 
 bool PrintsText(const Session& session) {
@@ -102,9 +104,13 @@ absl::Status RunSchemaGet(Session& session, client::SchemaAdmin& admin,
     request.set_version(version);
   }
   request.set_include_deleted(given.deleted);
-  request.set_format(v1::SCHEMA_FORMAT_SOURCE);
+  request.set_format(given.resolved ? v1::SCHEMA_FORMAT_RESOLVED
+                                    : v1::SCHEMA_FORMAT_SOURCE);
   ASSIGN_OR_RETURN(const auto response, admin.GetSchema(request));
   const v1::SchemaVersion& found = response.found();
+  if (given.resolved && found.schema().type() != v1::SCHEMA_TYPE_AVRO)
+    return UsageError("only an Avro schema can contain its references",
+                      "leave out --resolved");
   if (!PrintsText(session))
     return session.Print({TreeOf(found),
                           "",
@@ -180,6 +186,8 @@ absl::Status RunSchemaDiff(Session& session, client::SchemaAdmin& admin,
       RETURN_IF_ERROR(schema::CheckSchemaSize(file.text().size(), 0, 0));
       if (!IsUtf8(file.text()))
         return UsageError(side + " is not UTF-8", "save it as UTF-8");
+      if (side.ends_with(".avsc"))
+        file.set_text(schema::WithoutComments(file.text()));
       texts.push_back(ComparableText(file));
       continue;
     }
@@ -327,7 +335,12 @@ Command SchemaCommands() {
   const Command get{
       .name = "get",
       .summary = "Print a schema",
-      .flags = selection,
+      .flags = {selection[0],
+                selection[1],
+                {.names = "--resolved",
+                 .help =
+                     "Print an Avro schema with the types of its references.",
+                 .set = SetSwitch(&given->resolved)}},
       .arguments = {SubjectArgument(&given->subject, false),
                     words("VERSION", "A number; default: latest.", 0, 1)},
       .run = connected(RunSchemaGet)};

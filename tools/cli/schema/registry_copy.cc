@@ -42,8 +42,18 @@ void RaiseHighestId(const Json& value, RegistryCopy& copy) {
 }
 
 // Shared texts count once for each version.
-absl::Status AddToCopy(const Json& item, RegistryCopy& copy, size_t& bytes) {
+absl::Status AddToCopy(Json item, Contracts contracts, RegistryCopy& copy,
+                       size_t& bytes) {
   RaiseHighestId(Member(item, "id"), copy);
+  const std::string name =
+      absl::StrCat(schema::Excerpt(schema::StringOf(Member(item, "subject"))),
+                   ":", schema::Shown(Member(item, "version")));
+  for (const std::string& member : schema::ContractMembers(item)) {
+    if (contracts == Contracts::kRefuse) break;
+    item.erase(member);
+    copy.dropped.push_back(
+        absl::StrCat(name, ": its \"", member, "\" is not imported"));
+  }
   absl::StatusOr<v1::SchemaVersion> version = schema::FromConfluentJson(item);
   if (version.ok() && (version->id() == 0 || version->version() == 0))
     version =
@@ -52,13 +62,10 @@ absl::Status AddToCopy(const Json& item, RegistryCopy& copy, size_t& bytes) {
   if (version.ok()) {
     bytes += copy.versions.emplace_back(*std::move(version)).ByteSizeLong();
   } else {
-    copy.refused.push_back(WithPrefix(
-        version.status(),
-        absl::StrCat(schema::Excerpt(schema::StringOf(Member(item, "subject"))),
-                     ":", schema::Shown(Member(item, "version")))));
+    copy.refused.push_back(WithPrefix(version.status(), name));
   }
-  if (bytes <= 1024 * kMiB &&
-      copy.versions.size() + copy.refused.size() <= 100'000)
+  if (bytes <= kRegistryCopyBytesMax &&
+      copy.versions.size() + copy.refused.size() <= 500'000)
     return absl::OkStatus();
   return MakeError(ErrorCode::kLimitExceeded,
                    "the source has far more schemas than a cluster can hold",
@@ -67,8 +74,8 @@ absl::Status AddToCopy(const Json& item, RegistryCopy& copy, size_t& bytes) {
 
 class OtherRegistry {
  public:
-  explicit OtherRegistry(const credentials::HttpsRequest& source)
-      : source_(source) {}
+  OtherRegistry(const credentials::HttpsRequest& source, Contracts contracts)
+      : source_(source), contracts_(contracts) {}
 
   // With `optional`, the status 404 gives null.
   absl::StatusOr<Json> Get(const std::string& path,
@@ -102,10 +109,23 @@ class OtherRegistry {
                       "use the URL that your serializers have");
   }
 
-  absl::Status CopyLevel(const std::string& subject, RegistryCopy& copy) const {
+  absl::Status CopySettings(const std::string& subject,
+                            RegistryCopy& copy) const {
     ASSIGN_OR_RETURN(
         const Json config,
         Get(subject.empty() ? "/config" : "/config/" + Escaped(subject), true));
+    const std::string owner =
+        subject.empty() ? "the registry" : schema::Excerpt(subject);
+    for (auto each = config.begin(); config.is_object() && each != config.end();
+         ++each) {
+      // Schemas are always compared in a normal form.
+      if (each.key() == "compatibilityLevel" || each.key() == "normalize" ||
+          schema::IsUnset(*each))
+        continue;
+      copy.dropped.push_back(absl::StrCat(
+          owner, ": the setting \"", schema::Excerpt(each.key()),
+          "\" is not imported, because Barnabas cannot enforce it"));
+    }
     const std::string& name =
         schema::StringOf(Member(config, "compatibilityLevel"));
     if (name.empty()) return absl::OkStatus();
@@ -135,12 +155,30 @@ class OtherRegistry {
           Get(absl::StrCat(path, "/", Escaped(schema::Shown(version)),
                            "?deleted=true")));
       if (item.is_object()) item["deleted"] = !live.contains(version);
-      RETURN_IF_ERROR(AddToCopy(item, copy, bytes_));
+      RETURN_IF_ERROR(AddToCopy(std::move(item), contracts_, copy, bytes_));
     }
-    return CopyLevel(subject, copy);
+    ReportMode(subject, copy);
+    return CopySettings(subject, copy);
   }
 
  private:
+  // An import leaves the modes alone, because its own steps change them. Some
+  // registries have no modes or hide them, so an error is only reported.
+  void ReportMode(const std::string& subject, RegistryCopy& copy) {
+    if (!has_modes_) return;
+    const absl::StatusOr<Json> own = Get("/mode/" + Escaped(subject), true);
+    has_modes_ = own.ok();
+    if (!own.ok()) {
+      copy.dropped.push_back(absl::StrCat(
+          "the modes of the subjects are unknown: ", own.status().message()));
+    } else if (schema::StringOf(Member(*own, "mode")).starts_with("READONLY")) {
+      copy.dropped.push_back(absl::StrCat(
+          schema::Excerpt(subject),
+          ": the mode READONLY is not imported; set it afterwards with "
+          "barnabas schema set-mode SUBJECT readonly"));
+    }
+  }
+
   static std::string Escaped(const std::string& word) {
     std::string escaped;
     for (const char c : word)
@@ -151,7 +189,9 @@ class OtherRegistry {
   }
 
   const credentials::HttpsRequest& source_;
+  const Contracts contracts_;
   size_t bytes_ = 0;
+  bool has_modes_ = true;
 };
 
 }  // namespace
@@ -175,14 +215,14 @@ absl::StatusOr<RegistryCopy> CopyOwnRegistry(client::SchemaAdmin& admin) {
 }
 
 absl::StatusOr<RegistryCopy> CopyOtherRegistry(
-    const credentials::HttpsRequest& source,
+    const credentials::HttpsRequest& source, Contracts contracts,
     absl::FunctionRef<void(size_t, size_t)> progress) {
-  OtherRegistry other(source);
+  OtherRegistry other(source, contracts);
   RegistryCopy copy;
   ASSIGN_OR_RETURN(const Json subjects, other.List("/subjects?deleted=true"));
   ASSIGN_OR_RETURN(const Json listed, other.List("/subjects"));
   const std::set<Json> live(listed.begin(), listed.end());
-  RETURN_IF_ERROR(other.CopyLevel("", copy));
+  RETURN_IF_ERROR(other.CopySettings("", copy));
   for (size_t i = 0; i < subjects.size(); ++i) {
     progress(i, subjects.size());
     RETURN_IF_ERROR(other.CopySubject(schema::StringOf(subjects[i]),
@@ -216,7 +256,8 @@ std::string FormatRegistryCopy(const RegistryCopy& copy) {
   return text + "}\n";
 }
 
-absl::StatusOr<RegistryCopy> ParseRegistryCopy(const std::string& text) {
+absl::StatusOr<RegistryCopy> ParseRegistryCopy(const std::string& text,
+                                               Contracts contracts) {
   ASSIGN_OR_RETURN(
       const Json file,
       schema::ReadJson(text, kCopyLevelsMax, ErrorCode::kInvalidRequest));
@@ -240,7 +281,7 @@ absl::StatusOr<RegistryCopy> ParseRegistryCopy(const std::string& text) {
   size_t bytes = 0;
   for (Json item : items) {
     if (item.is_object()) item.emplace("schema", texts[Member(item, "id")]);
-    RETURN_IF_ERROR(AddToCopy(item, copy, bytes));
+    RETURN_IF_ERROR(AddToCopy(std::move(item), contracts, copy, bytes));
   }
   return copy;
 }

@@ -20,15 +20,24 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/admin/schema_admin.h"
+#include "proto/types/units.h"
 #include "storage/env/credentials/https_get.h"
 
 namespace barnabas::cli {
+
+// An export escapes the quotes in its schemas, so it is larger than they are.
+inline constexpr int64_t kRegistryCopyBytesMax = 1024 * kMiB;
+
+// What happens to a version with the metadata or the rules of a data contract.
+enum class Contracts { kRefuse, kDrop };
 
 struct RegistryCopy {
   std::vector<v1::SchemaVersion> versions;
   std::map<std::string, v1::CompatibilityLevel> levels;
   // One error for each version that could not be read.
   std::vector<absl::Status> refused;
+  // One sentence for each rule of the source that the copy does not have.
+  std::vector<std::string> dropped = {};
   // The highest id that records may have. It also covers refused versions and,
   // if the source reports them, removed and hidden versions.
   int32_t highest_id = 0;
@@ -39,12 +48,13 @@ struct RegistryCopy {
 absl::StatusOr<RegistryCopy> CopyOwnRegistry(client::SchemaAdmin& admin);
 // Sends only GET requests, below `source.url`.
 absl::StatusOr<RegistryCopy> CopyOtherRegistry(
-    const credentials::HttpsRequest& source,
+    const credentials::HttpsRequest& source, Contracts contracts,
     absl::FunctionRef<void(size_t done, size_t subjects)> progress);
 
 std::string FormatRegistryCopy(const RegistryCopy& copy);
 // It also takes the plain answer of GET /schemas.
-absl::StatusOr<RegistryCopy> ParseRegistryCopy(const std::string& text);
+absl::StatusOr<RegistryCopy> ParseRegistryCopy(const std::string& text,
+                                               Contracts contracts);
 
 }  // namespace barnabas::cli
 

@@ -43,7 +43,8 @@ absl::StatusOr<v1::SchemaType> TypeOfFile(const std::string& path,
                       "use the extension .avsc, .proto or .json, or --type "
                       "(--schema-type for consume)");
   // Many Avro schemas are saved as .json.
-  ASSIGN_OR_RETURN(const schema::Json json, schema::ReadJsonSchemaText(text));
+  ASSIGN_OR_RETURN(const schema::Json json,
+                   schema::ReadJsonSchemaText(schema::WithoutComments(text)));
   if (json.size() < 8 && schema::Member(json, "schema").is_string())
     return UsageError(
         "this is a request or response of the REST API, not a schema",
@@ -185,8 +186,8 @@ class SchemaFileReader {
 
   // A file that cannot be read defines nothing.
   static bool DefinesAvroType(const fs::path& path, const std::string& name) {
-    const auto json =
-        schema::ReadJsonSchemaText(ReadTextFile(path).value_or(""));
+    const auto json = schema::ReadJsonSchemaText(
+        schema::WithoutComments(ReadTextFile(path).value_or("")));
     if (!json.ok()) return false;
     const std::string& own = schema::StringOf(schema::Member(*json, "name"));
     return own == name ||

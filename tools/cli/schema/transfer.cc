@@ -36,6 +36,7 @@ struct ImportFlags {
   std::string user;
   std::string password_file;
   bool skip_invalid = false;
+  bool drop_contracts = false;
 };
 
 // Each version follows those that it refers to. Versions in a cycle come last,
@@ -79,6 +80,8 @@ class SchemaImporter {
   absl::Status Run() {
     ASSIGN_OR_RETURN(const RegistryCopy copy, Read());
     ASSIGN_OR_RETURN(admin_, ConnectSchemas(session_));
+    for (const std::string& each : copy.dropped)
+      session_.WarnDespiteQuiet(each);
     for (const absl::Status& each : copy.refused) Refuse(each);
     ASSIGN_OR_RETURN(auto added,
                      Send(InOrderOfReferences(copy), /*validate_only=*/true));
@@ -120,6 +123,8 @@ class SchemaImporter {
 
   absl::StatusOr<RegistryCopy> Read() {
     credentials::HttpsRequest source = flags_.source;
+    const Contracts contracts =
+        flags_.drop_contracts ? Contracts::kDrop : Contracts::kRefuse;
     if (flags_.file.empty() == source.url.empty() ||
         absl::StrContains(flags_.file, "://"))
       return UsageError("name either a file or --from URL",
@@ -129,8 +134,9 @@ class SchemaImporter {
                         source.bearer_file)
                .empty())
         return UsageError("the flags --from-… are for a URL", "leave them out");
-      ASSIGN_OR_RETURN(const std::string text, ReadTextFile(flags_.file));
-      absl::StatusOr<RegistryCopy> copy = ParseRegistryCopy(text);
+      ASSIGN_OR_RETURN(const std::string text,
+                       ReadTextFile(flags_.file, kRegistryCopyBytesMax));
+      absl::StatusOr<RegistryCopy> copy = ParseRegistryCopy(text, contracts);
       if (!copy.ok()) return WithPrefix(copy.status(), InputName(flags_.file));
       return copy;
     }
@@ -156,7 +162,7 @@ class SchemaImporter {
     std::signal(SIGPIPE, SIG_IGN);
     credentials::PrepareHttpsGet();
     absl::StatusOr<RegistryCopy> copy =
-        CopyOtherRegistry(source, [this](size_t done, size_t all) {
+        CopyOtherRegistry(source, contracts, [this](size_t done, size_t all) {
           Report("read", done, all, "subjects");
         });
     if (CodeOf(copy.status()) != ErrorCode::kBrokerNotAvailable &&
@@ -227,6 +233,10 @@ class SchemaImporter {
             WithPrefix(created.status(),
                        absl::StrCat(each.subject(), ":", each.version()));
         const ErrorCode code = CodeOf(status);
+        // All further versions would be refused too.
+        if (absl::StrContains(status.message(), schema::kRegistryIsFull) &&
+            code == ErrorCode::kLimitExceeded)
+          return status;
         if (!absl::IsInvalidArgument(status) &&
             code != ErrorCode::kSchemaChangeRefused &&
             code != ErrorCode::kLimitExceeded)
@@ -361,7 +371,11 @@ Command SchemaImportCommand() {
                      &flags->source.ca_file),
                 {.names = "--skip-invalid",
                  .help = "Import the other versions if some are refused.",
-                 .set = SetSwitch(&flags->skip_invalid)}},
+                 .set = SetSwitch(&flags->skip_invalid)},
+                {.names = "--drop-contracts",
+                 .help = "Import versions that have metadata or rules without "
+                         "these, and name each of them.",
+                 .set = SetSwitch(&flags->drop_contracts)}},
       .arguments = {{.name = "FILE",
                      .help = "The output of schema export; - is stdin.",
                      .min = 0,

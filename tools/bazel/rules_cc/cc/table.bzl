@@ -164,12 +164,16 @@ BUNDLES = {
         ]),
         _small([
             "metadata/schema/avro_compatibility.cc",
+            "metadata/schema/avro_printer.cc",
             "metadata/schema/compatibility.cc",
             "metadata/schema/confluent_json.cc",
             "metadata/schema/json_compatibility.cc",
+            "metadata/schema/meaning.cc",
             "metadata/schema/protobuf_compatibility.cc",
             "metadata/schema/protobuf_imports.cc",
+            "metadata/schema/protobuf_meaning.cc",
             "metadata/schema/protobuf_schema.cc",
+            "metadata/schema/protobuf_source.cc",
         ]),
     ],
     "reflection": [
