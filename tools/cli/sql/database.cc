@@ -20,6 +20,8 @@
 #include "proto/types/units.h"
 #include "re2/re2.h"
 #include "tools/cli/frame/exit_code.h"
+#include "tools/cli/sql/aggregate_functions.h"
+#include "tools/cli/sql/decimal_functions.h"
 #include "tools/cli/sql/sql_functions.h"
 
 namespace barnabas::cli {
@@ -125,7 +127,9 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(
        {sqlite3_db_config(handle, SQLITE_DBCONFIG_DQS_DML, 0, nullptr),
         sqlite3_db_config(handle, SQLITE_DBCONFIG_DQS_DDL, 0, nullptr),
         sqlite3_busy_timeout(handle, 30'000),
-        AddSqlFunctions(handle, &database->checks_)}) {
+        AddSqlFunctions(handle, &database->checks_),
+        AddAggregateFunctions(handle, &database->checks_),
+        AddDecimalFunctions(handle, &database->checks_)}) {
     RETURN_IF_ERROR(database->StatusFor(code));
   }
   RETURN_IF_ERROR(

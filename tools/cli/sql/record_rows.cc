@@ -70,12 +70,14 @@ int64_t FirstTimeAtLeast(std::string_view text) {
 
 RecordRows::RecordRows(const TopicColumns* columns,
                        const std::vector<ValueWatch*>* watches,
-                       RecordTally* undecodable, SchemaCache* schemas,
-                       Source source)
+                       RecordTally* undecodable, DecimalChecks* decimal_checks,
+                       SchemaCache* schemas, bool reads_errors, Source source)
     : columns_(*columns),
       watches_(*watches),
       undecodable_(*undecodable),
+      decimal_checks_(*decimal_checks),
       schemas_(schemas),
+      decodes_(reads_errors || !columns->fields().empty()),
       source_(std::move(source)),
       fields_(columns->fields().size()),
       buffers_(kFirstFieldColumn + fields_.size()) {}
@@ -87,7 +89,7 @@ absl::StatusOr<bool> RecordRows::Next() {
     ASSIGN_OR_RETURN(chunks_, source_());
     if (chunks_.empty()) return false;
     for (const ReadChunk& each : chunks_) {
-      if (schemas_ != nullptr && !fields_.empty())
+      if (schemas_ != nullptr && decodes_)
         RETURN_IF_ERROR(
             schemas_->Fetch(each.records, SchemaCache::Part::kValue));
     }
@@ -105,7 +107,7 @@ void RecordRows::Decode() {
   std::ranges::fill(fields_, std::string_view());
   with_decimals_ = nullptr;
   error_ = chunks_[chunk_].malformed;
-  if (record_->value.has_value() && !fields_.empty()) {
+  if (record_->value.has_value() && decodes_) {
     const absl::Status status = DecodeValue();
     if (!status.ok()) error_ = AsStd(status.message());
   }
@@ -118,6 +120,7 @@ const RecordRows::Plan& RecordRows::PlanFor(const schema::ValueCodec* codec) {
   const auto [entry, added] = plans_.try_emplace(codec);
   Plan& plan = entry->second;
   if (!added) return plan;
+  decimal_checks_.AddSchema(codec);
   const auto* const avro = dynamic_cast<const schema::AvroSchema*>(codec);
   if (avro == nullptr) return plan;
   if (decimals_.OccurIn(avro->root())) plan.with_decimals = &avro->root();
@@ -137,6 +140,12 @@ absl::Status RecordRows::DecodeValue() {
   if (schemas_ != nullptr) {
     ASSIGN_OR_RETURN(opened,
                      schemas_->Open(*record_, SchemaCache::Part::kValue));
+  }
+  if (fields_.empty()) {
+    json_.clear();
+    if (opened.codec != nullptr)
+      return opened.codec->Decode(opened.payload, &json_);
+    if (!opened.payload.starts_with('{')) return absl::OkStatus();
   }
   if (opened.codec != nullptr &&
       opened.schema->version.schema().type() != v1::SCHEMA_TYPE_JSON) {

@@ -2,7 +2,8 @@
 //
 // It decodes a value only when a field is read. A value that cannot be decoded
 // gives NULL fields and an `_error`, and is counted. A tombstone is no error,
-// and neither is text in a topic without fields.
+// and neither is text in a topic without fields, unless it begins like an
+// object.
 #ifndef BARNABAS_TOOLS_CLI_SQL_RECORD_ROWS_H_
 #define BARNABAS_TOOLS_CLI_SQL_RECORD_ROWS_H_
 
@@ -16,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "tools/cli/records/schema_cache.h"
 #include "tools/cli/sql/avro_decimals.h"
+#include "tools/cli/sql/decimal_checks.h"
 #include "tools/cli/sql/topic_columns.h"
 
 namespace barnabas::schema {
@@ -49,9 +51,12 @@ class RecordRows final : public RowCursor {
   using Source = std::function<absl::StatusOr<std::vector<ReadChunk>>()>;
 
   // `watches` has one element for each column. `schemas` may be null.
+  // `reads_errors` says that a statement reads `_error`. Otherwise the values
+  // of a topic without fields are not decoded, and need no registry.
   RecordRows(const TopicColumns* columns,
              const std::vector<ValueWatch*>* watches, RecordTally* undecodable,
-             SchemaCache* schemas, Source source);
+             DecimalChecks* decimal_checks, SchemaCache* schemas,
+             bool reads_errors, Source source);
 
   absl::StatusOr<bool> Next() override;
   SqlValue Get(int column) override;
@@ -80,7 +85,9 @@ class RecordRows final : public RowCursor {
   const TopicColumns& columns_;
   const std::vector<ValueWatch*>& watches_;
   RecordTally& undecodable_;
+  DecimalChecks& decimal_checks_;
   SchemaCache* const schemas_;
+  const bool decodes_;
   const Source source_;
 
   // The position. Passed records are removed from their chunk.

@@ -3,16 +3,23 @@
 #include <sqlite3.h>
 
 #include <algorithm>
+#include <array>
+#include <charconv>
+#include <cmath>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
+#include "proto/types/status_macros.h"
 #include "proto/types/units.h"
 #include "re2/re2.h"
 #include "tools/cli/frame/values.h"
@@ -20,25 +27,25 @@
 #include "tools/cli/records/record_decoder.h"
 #include "tools/cli/records/schema_cache.h"
 #include "tools/cli/sql/database.h"
+#include "tools/cli/sql/date_trunc.h"
+#include "tools/cli/sql/virtual_table.h"
 
 namespace barnabas::cli {
 namespace {
 
+// SQLITE_RESULT_SUBTYPE, which SQLite ignores before version 3.45.
+constexpr int kSetsSubtype = 0x1000000;
+
 // Fails the call unless so many copies of a value fit into the heap limit.
-bool HasRoomFor(sqlite3_context* context, sqlite3_value* value,
-                int64_t copies) {
+bool HasRoomForCopies(sqlite3_context* context, sqlite3_value* value,
+                      int64_t copies) {
   const int type = sqlite3_value_type(value);
   if (type != SQLITE_TEXT && type != SQLITE_BLOB) return true;
-  const int64_t bytes = copies * sqlite3_value_bytes(value);
-  if (bytes < kMiB) return true;
-  const int64_t limit = sqlite3_hard_heap_limit64(-1);
-  if (limit == 0 || sqlite3_memory_used() + bytes <= limit) return true;
-  sqlite3_result_error_nomem(context);
-  return false;
+  return HasRoomFor(context, copies * sqlite3_value_bytes(value));
 }
 
 void AgoFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
-  if (!HasRoomFor(context, arguments[0], 16)) return;
+  if (!HasRoomForCopies(context, arguments[0], 16)) return;
   const std::string text = SqlValue::Of(arguments[0]).Plain();
   const auto age = ParseDuration(text);
   // The user may mean months by "1M", and anything by "5".
@@ -51,8 +58,8 @@ void AgoFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
 
 void ReturnField(sqlite3_context* context, sqlite3_value** arguments,
                  std::string_view object, ValueChecks& checks) {
-  if (!HasRoomFor(context, arguments[0], 8) ||
-      !HasRoomFor(context, arguments[1], 16))
+  if (!HasRoomForCopies(context, arguments[0], 8) ||
+      !HasRoomForCopies(context, arguments[1], 16))
     return;
   const std::string wanted = SqlValue::Of(arguments[1]).Plain();
   std::string_view found;
@@ -85,57 +92,207 @@ int CompareAsTimes(void*, int a_size, const void* a, int b_size,
   return order != 0 ? order : a_size - b_size;
 }
 
-using SchemaSource = std::pair<Database*, std::shared_ptr<SchemaCache>>;
+// decode() has one argument, and field() two. They get only the bytes, although
+// SchemaCache has another rule for keys than for values. The subtype of the
+// bytes says which rule applies, until SQLite sorts or stores them. After that,
+// only the columns that the statement decodes say it.
+class SchemaFunction {
+ public:
+  SchemaFunction(Database* database, std::shared_ptr<SchemaCache> schemas,
+                 const client::ClientOptions& client)
+      : database_(*database),
+        schemas_(std::move(schemas)),
+        of_long_keys_(client) {}
 
-// decode() has one argument, and field() two.
-void SchemaFunction(sqlite3_context* context, int count,
+  absl::Status Call(sqlite3_context* context, int count,
                     sqlite3_value** arguments) {
-  const auto& [database, schemas] =
-      *static_cast<SchemaSource*>(sqlite3_user_data(context));
-  record::RecordView record;
-  record.value = SqlValue::Of(arguments[0]).bytes;
-  const absl::Status fetched =
-      schemas->Fetch({record}, SchemaCache::Part::kValue);
-  if (!fetched.ok())
-    return sqlite3_result_error_code(context, database->CodeFor(fetched));
-  std::string json;
-  const auto opened = schemas->Decode(record, SchemaCache::Part::kValue, &json);
-  if (!opened.ok()) return;
-  if (count == 2)
-    return ReturnField(context, arguments, opened->payload, database->checks());
-  if (!opened->framed) return sqlite3_result_value(context, arguments[0]);
-  std::string buffer;
-  SqlValue::OfJson(opened->payload, &buffer).SetResult(context);
-}
+    ValueChecks& checks = database_.checks();
+    const unsigned subtype = sqlite3_value_subtype(arguments[0]);
+    record::RecordView record;
+    record.key = record.value = SqlValue::Of(arguments[0]).bytes;
+    size_t kept = 0;
+    const std::set<std::string>& topics = checks.topics_of_decoded_keys();
+    for (const std::string& topic : topics) {
+      if (subtype == kValueSubtype) break;
+      ASSIGN_OR_RETURN(const bool stays, KeyStaysAsStored(topic, record));
+      kept += stays;
+    }
+    if (kept > 0 && kept == topics.size() &&
+        (subtype == kKeySubtype || !checks.decodes_values())) {
+      if (count == 1) sqlite3_result_value(context, arguments[0]);
+      return absl::OkStatus();
+    }
+    if (kept > 0)
+      checks.Warn(
+          "decode() and field() may take a binary key for one with a schema, "
+          "because this statement does not show which column the bytes come "
+          "from; leave out decode() for keys without a schema");
+    RETURN_IF_ERROR(schemas_->Fetch({record}, SchemaCache::Part::kValue));
+    std::string json;
+    const auto opened =
+        schemas_->Decode(record, SchemaCache::Part::kValue, &json);
+    // The result is NULL, and `_error` has the reason for a value.
+    if (!opened.ok()) return absl::OkStatus();
+    checks.decimals().AddSchema(opened->codec,
+                                subtype == kKeySubtype ? "_key" : "_value");
+    if (count == 2) {
+      ReturnField(context, arguments, opened->payload, checks);
+    } else if (opened->framed) {
+      std::string buffer;
+      SqlValue::OfJson(opened->payload, &buffer).SetResult(context);
+    } else {
+      sqlite3_result_value(context, arguments[0]);
+    }
+    return absl::OkStatus();
+  }
+
+  Database& database() { return database_; }
+
+ private:
+  // Whether the key begins like a schema id, but must not be decoded.
+  absl::StatusOr<bool> KeyStaysAsStored(const std::string& topic,
+                                        const record::RecordView& record) {
+    if (!record::SchemaFrameOf(*record.key, {}, record::kKeySchemaHeader))
+      return false;
+    SchemaCache& schemas =
+        record.key->size() == sizeof(int64_t) ? of_long_keys_ : *schemas_;
+    // A view must stop if it may not read the schema, as it does for a value.
+    RETURN_IF_ERROR(schemas.Fetch({record}, SchemaCache::Part::kValue));
+    RETURN_IF_ERROR(schemas.FetchKeys(topic, {record}));
+    std::string json;
+    const auto opened = schemas.DecodeKey(topic, record, &json);
+    if (absl::IsUnavailable(opened.status()) ||
+        absl::IsDeadlineExceeded(opened.status()))
+      return opened.status();
+    return opened.ok() && !opened->framed;
+  }
+
+  Database& database_;
+  const std::shared_ptr<SchemaCache> schemas_;
+  // A view does not report the unknown ids of this cache as missing schemas.
+  SchemaCache of_long_keys_;
+};
 
 void ToJsonFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
   // An escape has six bytes, and the result is copied as it grows.
-  if (!HasRoomFor(context, arguments[0], 24)) return;
+  if (!HasRoomForCopies(context, arguments[0], 24)) return;
   SqlValue::Text(SqlValue::Of(arguments[0]).Json()).SetResult(context);
 }
 
-void RegexpFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
-  const SqlValue text = SqlValue::Of(arguments[1]);
-  if (text.is_null() || SqlValue::Of(arguments[0]).is_null()) return;
+// Calls `use` with the compiled pattern and the subject, unless one of them is
+// NULL. SQLite keeps the pattern for the next row if it is a constant.
+template <typename Use>
+void WithPattern(sqlite3_context* context, const char* function,
+                 sqlite3_value** arguments, int index, Use use) {
+  const SqlValue text = SqlValue::Of(arguments[1 - index]);
+  if (text.is_null() || SqlValue::Of(arguments[index]).is_null()) return;
   std::unique_ptr<RE2> compiled;
-  const auto* pattern = static_cast<RE2*>(sqlite3_get_auxdata(context, 0));
+  const auto* pattern = static_cast<RE2*>(sqlite3_get_auxdata(context, index));
   if (pattern == nullptr) {
     // RE2 limits its program, but not the parsed pattern.
-    if (!HasRoomFor(context, arguments[0], 4096)) return;
-    compiled =
-        std::make_unique<RE2>(SqlValue::Of(arguments[0]).Plain(), RE2::Quiet);
+    if (!HasRoomForCopies(context, arguments[index], 4096)) return;
+    compiled = std::make_unique<RE2>(SqlValue::Of(arguments[index]).Plain(),
+                                     RE2::Quiet);
     pattern = compiled.get();
   }
   if (!pattern->ok())
-    return sqlite3_result_error(context,
-                                ("REGEXP: " + pattern->error()).c_str(), -1);
+    return sqlite3_result_error(
+        context, absl::StrCat(function, ": ", pattern->error()).c_str(), -1);
   const std::string number = text.is_number() ? text.Plain() : "";
   const std::string_view subject = text.is_number() ? number : text.bytes;
-  sqlite3_result_int(
-      context, RE2::PartialMatch({subject.data(), subject.size()}, *pattern));
+  use(*pattern, re2::StringPiece(subject.data(), subject.size()));
   if (compiled == nullptr) return;
-  sqlite3_set_auxdata(context, 0, compiled.release(),
+  sqlite3_set_auxdata(context, index, compiled.release(),
                       [](void* kept) { delete static_cast<RE2*>(kept); });
+}
+
+void RegexpFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
+  WithPattern(context, "REGEXP", arguments, 0,
+              [&](const RE2& pattern, re2::StringPiece subject) {
+                sqlite3_result_int(context,
+                                   RE2::PartialMatch(subject, pattern));
+              });
+}
+
+void RegexpExtractFunction(sqlite3_context* context, int count,
+                           sqlite3_value** arguments) {
+  constexpr int kGroupMax = 9;
+  const SqlValue group =
+      count > 2 ? SqlValue::Of(arguments[2]) : SqlValue::Integer(0);
+  if (group.type > SqlValue::Type::kInteger || group.integer < 0 ||
+      group.integer > kGroupMax)
+    return sqlite3_result_error(
+        context,
+        "the third argument of regexp_extract() is a group from 0 to 9; begin "
+        "the pattern with (?i) to ignore the case",
+        -1);
+  WithPattern(
+      context, "regexp_extract()", arguments, 1,
+      [&](const RE2& pattern, re2::StringPiece subject) {
+        std::array<re2::StringPiece, kGroupMax + 1> groups;
+        const bool found =
+            !group.is_null() &&
+            pattern.Match(subject, 0, subject.size(), RE2::UNANCHORED,
+                          groups.data(), static_cast<int>(group.integer) + 1);
+        const re2::StringPiece match = found ? groups[group.integer] : "";
+        SqlValue::Text({match.data(), match.size()}).SetResult(context);
+      });
+}
+
+// Writes a double as DuckDB does, with the fewest digits that identify it.
+std::string ShortestRealText(double real) {
+  const double size = std::abs(real);
+  const bool fixed = size == 0 || (size >= 1e-4 && size < 1e16);
+  std::array<char, 32> buffer;
+  const std::string text(buffer.data(),
+                         std::to_chars(buffer.begin(), buffer.end(), real,
+                                       fixed ? std::chars_format::fixed
+                                             : std::chars_format::scientific)
+                             .ptr);
+  return fixed && text.find('.') == text.npos ? text + ".0" : text;
+}
+
+void ConcatFunction(sqlite3_context* context, int count,
+                    sqlite3_value** arguments) {
+  if (count == 0)
+    return sqlite3_result_error(context, "concat() needs an argument", -1);
+  std::string text;
+  for (int i = 0; i < count; ++i) {
+    const SqlValue value = SqlValue::Of(arguments[i]);
+    if (!HasRoomFor(context, 3 * (std::ssize(text) + std::ssize(value.bytes))))
+      return;
+    if (value.type == SqlValue::Type::kReal) {
+      text += ShortestRealText(value.real);
+    } else {
+      text += value.is_number() ? value.Plain() : value.bytes;
+    }
+  }
+  SqlValue::Text(text).SetResult(context);
+}
+
+void DateTruncFunction(sqlite3_context* context, int,
+                       sqlite3_value** arguments) {
+  auto& checks = *static_cast<ValueChecks*>(sqlite3_user_data(context));
+  const SqlValue name = SqlValue::Of(arguments[0]);
+  const SqlValue time = SqlValue::Of(arguments[1]);
+  if (name.is_null() || time.is_null()) return;
+  const std::optional<DatePart> part = DatePartNamed(name.bytes);
+  if (!part.has_value())
+    return sqlite3_result_error(
+        context,
+        absl::StrCat("date_trunc() does not know the part ", ExampleText(name),
+                     "; write date_trunc('hour', COLUMN), or use 'year', "
+                     "'quarter', 'month', 'week', 'day', 'minute' or 'second'")
+            .c_str(),
+        -1);
+  const std::optional<std::string> start = TruncateTime(*part, time.bytes);
+  if (!start.has_value())
+    return checks.WarnOfValue(
+        "date_trunc() gives NULL for ", time,
+        "it reads times such as '2026-01-31T12:00:00'; for seconds since 1970, "
+        "write datetime(COLUMN, 'unixepoch')");
+  checks.OnPathResult("date_trunc", "", SqlValue::Text(*start));
+  SqlValue::Text(*start).SetResult(context);
 }
 
 void NumberFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
@@ -187,7 +344,7 @@ class PathFunction {
   PathFunction& operator=(const PathFunction&) = delete;
 
   void Call(sqlite3_context* context, sqlite3_value** arguments) {
-    if (!HasRoomFor(context, arguments[1], 8)) return;
+    if (!HasRoomForCopies(context, arguments[1], 8)) return;
     const std::string_view path = SqlValue::Of(arguments[1]).bytes;
     if (name_ == "->>" || (name_ == "json_extract" && path.starts_with('$'))) {
       if (const auto value =
@@ -246,14 +403,30 @@ int CompareAsNumbers(void* checks, int a_bytes, const void* a_data, int b_bytes,
 
 }  // namespace
 
+bool HasRoomFor(sqlite3_context* context, int64_t bytes) {
+  if (bytes < kMiB) return true;
+  const int64_t limit = sqlite3_hard_heap_limit64(-1);
+  if (limit == 0 || sqlite3_memory_used() + bytes <= limit) return true;
+  sqlite3_result_error_nomem(context);
+  return false;
+}
+
 absl::Status AddSchemaFunctions(Database* database,
-                                const std::shared_ptr<SchemaCache>& schemas) {
+                                const std::shared_ptr<SchemaCache>& schemas,
+                                const client::ClientOptions& client) {
   for (const int count : {1, 2}) {
     RETURN_IF_ERROR(database->StatusFor(sqlite3_create_function_v2(
         database->handle(), count == 1 ? "decode" : "field", count,
-        SQLITE_UTF8 | SQLITE_DETERMINISTIC, new SchemaSource(database, schemas),
-        SchemaFunction, nullptr, nullptr,
-        [](void* own) { delete static_cast<SchemaSource*>(own); })));
+        SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_SUBTYPE | kSetsSubtype,
+        new SchemaFunction(database, schemas, client),
+        [](sqlite3_context* context, int size, sqlite3_value** arguments) {
+          auto& own = *static_cast<SchemaFunction*>(sqlite3_user_data(context));
+          const absl::Status status = own.Call(context, size, arguments);
+          if (!status.ok())
+            sqlite3_result_error_code(context, own.database().CodeFor(status));
+        },
+        nullptr, nullptr,
+        [](void* own) { delete static_cast<SchemaFunction*>(own); })));
   }
   return absl::OkStatus();
 }
@@ -261,8 +434,6 @@ absl::Status AddSchemaFunctions(Database* database,
 int AddSqlFunctions(sqlite3* handle, ValueChecks* checks) {
   // A statement then computes ago() once, and not for each row.
   constexpr int kFlags = SQLITE_UTF8 | SQLITE_DETERMINISTIC;
-  // SQLITE_RESULT_SUBTYPE, which SQLite ignores before version 3.45.
-  constexpr int kSetsSubtype = 0x1000000;
   const auto add = [&](const char* name, int arguments, auto function) {
     return sqlite3_create_function(handle, name, arguments, kFlags, checks,
                                    function, nullptr, nullptr);
@@ -281,8 +452,15 @@ int AddSqlFunctions(sqlite3* handle, ValueChecks* checks) {
   for (const int code :
        {add("ago", 1, AgoFunction), add("field", 2, FieldFunction),
         add("number", 1, NumberFunction), add("to_json", 1, ToJsonFunction),
-        add("regexp", 2, RegexpFunction), replace("->", "SELECT ? -> ?"),
-        replace("->>", "SELECT ? ->> ?"),
+        add("regexp", 2, RegexpFunction),
+        add("regexp_extract", 2, RegexpExtractFunction),
+        add("regexp_extract", 3, RegexpExtractFunction),
+        add("date_trunc", 2, DateTruncFunction),
+        // SQLite has its own concat() from version 3.44 on.
+        sqlite3_libversion_number() < 3'044'000
+            ? add("concat", -1, ConcatFunction)
+            : SQLITE_OK,
+        replace("->", "SELECT ? -> ?"), replace("->>", "SELECT ? ->> ?"),
         replace("json_extract", "SELECT json_extract(?, ?)"),
         sqlite3_create_collation(handle, kTimeCollation, SQLITE_UTF8, nullptr,
                                  CompareAsTimes),

@@ -7,9 +7,11 @@
 
 #include <sqlite3.h>
 
+#include <cstdint>
 #include <memory>
 
 #include "absl/status/status.h"
+#include "tools/cli/records/schema_cache.h"
 #include "tools/cli/sql/value_checks.h"
 
 namespace barnabas::cli {
@@ -17,11 +19,14 @@ namespace barnabas::cli {
 // Returns a code of SQLite. `checks` must outlive the statements of `handle`.
 int AddSqlFunctions(sqlite3* handle, ValueChecks* checks);
 
+// Fails the call unless so many more bytes fit into SQLite's hard heap limit.
+bool HasRoomFor(sqlite3_context* context, int64_t bytes);
+
 class Database;
-class SchemaCache;
 // Adds decode(), and lets field() read values that have a schema id.
 absl::Status AddSchemaFunctions(Database* database,
-                                const std::shared_ptr<SchemaCache>& schemas);
+                                const std::shared_ptr<SchemaCache>& schemas,
+                                const client::ClientOptions& client);
 
 }  // namespace barnabas::cli
 

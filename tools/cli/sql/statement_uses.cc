@@ -16,9 +16,12 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "proto/types/status_macros.h"
+#include "re2/re2.h"
 #include "tools/cli/sql/affinity_probe.h"
+#include "tools/cli/sql/dialect_checks.h"
 #include "tools/cli/sql/sql_syntax.h"
 #include "tools/cli/sql/value_uses.h"
+#include "tools/cli/sql/virtual_table.h"
 
 namespace barnabas::cli {
 namespace {
@@ -26,23 +29,32 @@ namespace {
 class UseFinder {
  public:
   UseFinder(Database* database, const TableWatches* tables)
-      : database_(*database), tables_(*tables), uses_(&database->checks()) {}
+      : database_(*database),
+        tables_(*tables),
+        decimals_(database->checks().decimals()),
+        uses_(&database->checks()) {}
 
   absl::StatusOr<bool> Watch(const SqlNode& root, Statement& statement,
                              bool runs_alone) {
     const Columns results = Select(root, {});
     RETURN_IF_ERROR(status_);
+    const bool reads = sqlite3_stmt_readonly(statement.handle());
     Statement::Sources sources;
     for (const Column& column : results) {
       uses_.Print(column.value);
+      if (!reads && root.Find(kChange) == nullptr)
+        decimals_.Store(column.value.decimals,
+                        decimals_.CreatedColumn(column.name));
       sources.emplace_back(column.value.origins.begin(),
                            column.value.origins.end());
     }
-    const bool reads = sqlite3_stmt_readonly(statement.handle());
     followed_ &=
         uses_.Spend(0) &&
         (!reads || results.size() == sqlite3_column_count(statement.handle()));
-    if (has_range_) uses_.NeedNumbers(window_order_);
+    if (has_range_) {
+      uses_.NeedNumbers(window_order_);
+      decimals_.Round(window_order_.decimals, "RANGE");
+    }
     TextConversions converts;
     if (followed_ && reads && runs_alone && !tables_.empty()) {
       ASSIGN_OR_RETURN(converts, ProbeTextConversions());
@@ -103,7 +115,8 @@ class UseFinder {
   bool Spend(const SqlOperand& value, size_t bytes = 0) {
     return uses_.Spend(sizeof(Column) + bytes +
                        ValueUses::kStepsOfOrigin *
-                           (value.origins.size() + value.terms.size()));
+                           (value.origins.size() + value.terms.size() +
+                            value.decimals.size()));
   }
 
   void Append(const Column& column, Columns& columns) {
@@ -158,6 +171,7 @@ class UseFinder {
       value = uses_.Literal(node);
     } else if (node.kind == kCast) {
       value = uses_.Cast(Value(node.items[0], scope), node.text);
+      CheckCastType(database_.checks(), node.text);
     } else if (node.kind == kCase) {
       value = Case(node, scope);
     } else if (node.kind == kSelect) {
@@ -176,7 +190,10 @@ class UseFinder {
         if (node.kind == kCall && node.Find(kDistinct))
           uses_.Collate(arguments.back());
       }
-      if (node.kind == kCall) Modifiers(node, scope);
+      if (node.kind == kCall) {
+        Modifiers(node, scope);
+        status_.Update(CheckArguments(database_, node.text, arguments));
+      }
       value = uses_.Call(node.text, arguments);
     } else {
       followed_ &= node.kind == kNull;
@@ -299,12 +316,21 @@ class UseFinder {
                                      ".table_xinfo(", SqlName(name), ")")));
     for (size_t i = 0; i < rows.size(); ++i) {
       SqlOperand value = uses_.Unobserved("a stored value");
-      if (watches != tables_.end()) value = {{watches->second.at(i)}};
+      const std::string column = absl::AsciiStrToLower(rows[i][1]);
+      if (watches == tables_.end()) {
+        value.decimals = {decimals_.Column(name, column),
+                          decimals_.CreatedColumn(column)};
+      } else {
+        value = {.origins = {watches->second.at(i)},
+                 .decimals = {decimals_.Field(column)}};
+        // The values of a topic may be maps of decimals.
+        if (i >= kFirstFieldColumn)
+          value.decimals.insert(decimals_.Field("_value"));
+      }
       value.affinity = AffinityOfType(rows[i][2]);
       if ((*value.origins.begin())->source() == ValueWatch::Source::kRealColumn)
         value.collation = SqlOperand::Collation::kNumber;
-      entry.columns.push_back(
-          {value, absl::AsciiStrToLower(rows[i][1]), "", rows[i][6] == "1"});
+      entry.columns.push_back({value, column, "", rows[i][6] == "1"});
     }
     return entry;
   }
@@ -349,6 +375,16 @@ class UseFinder {
                     view->Clause(kNames));
   }
 
+  // Finds the fields that the arguments of json_each() name. JoinConditions
+  // follows these arguments later, when all tables are known.
+  void AddFieldsIn(const SqlNode& node, const Columns& columns,
+                   DecimalChecks::Sources& fields) {
+    if (node.kind == kString) fields.merge(uses_.FieldsIn(node.text));
+    if (node.kind == kColumn)
+      fields.merge(Match(columns, node).value_or(SqlOperand{}).decimals);
+    for (const SqlNode& item : node.items) AddFieldsIn(item, columns, fields);
+  }
+
   Columns From(const std::vector<SqlNode>& tables, const Scope& scope) {
     if (tables.size() > 1) uses_.MayStoreSubqueries();
     Columns columns;
@@ -359,6 +395,11 @@ class UseFinder {
       Columns added = nested ? From(nested->items, scope) : Table(table, scope);
       for (Column& right : added) {
         right.value.indirect |= nested != nullptr;
+        if (table.Find(kList) && IsOneOf(right.name, "value atom"))
+          AddFieldsIn(
+              *table.Find(kList),
+              columns.empty() && scope.outer ? scope.outer->columns : columns,
+              right.value.decimals);
         const auto& names = table.Clause(kNames);
         if (table.Find(kNatural)
                 ? right.hidden
@@ -465,6 +506,29 @@ class UseFinder {
     }
   }
 
+  // Triggers and generated columns are not parsed, so this function searches
+  // their text for arithmetic with the column.
+  void StoreDecimals(const SqlOperand& value, const std::string& table,
+                     const std::string& column) {
+    if (value.decimals.empty()) return;
+    DecimalChecks::Source* const stored = decimals_.Column(table, column);
+    decimals_.Store(value.decimals, stored);
+    const std::string name = RE2::QuoteMeta(column);
+    const std::string rounds =
+        absl::StrCat(R"((?i)([^-*][-+*/]|avg\s*\()[\s(]*(\w+\.)?"?)", name,
+                     R"(\b|\b)", name, R"("?[\s)]*[-+*/][^-*])");
+    const auto found = database_.Query(
+        R"(SELECT sql REGEXP ?, sql REGEXP '(?i)\b(sum|total)\s*\(' FROM )"
+        "main.sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND type IN "
+        "('table', 'trigger')",
+        {SqlValue::Text(rounds), SqlValue::Text(table)});
+    status_.Update(found.status());
+    for (const auto& row : found.value_or(Database::TextRows())) {
+      if (row[0] == "1") decimals_.Round({stored}, kUnparsedArithmetic);
+      if (row[1] == "1") decimals_.Add({stored});
+    }
+  }
+
   void Change(const SqlNode& change, Scope& scope) {
     const SqlNode* const select = change.Find(kSelect);
     const Columns inserted = select ? Select(*select, scope) : Columns();
@@ -479,6 +543,7 @@ class UseFinder {
             i < names.size() ? Named(target, names[i].text) : &target[i];
         if (column == nullptr) continue;
         uses_.Store(row[i].value, column->value);
+        StoreDecimals(row[i].value, change.items[0].text, column->name);
         column->value.origins = row[i].value.origins;
       }
     };
@@ -560,6 +625,7 @@ class UseFinder {
   // Not owned.
   Database& database_;
   const TableWatches& tables_;
+  DecimalChecks& decimals_;
 
   ValueUses uses_;
   // By schema and name, as the statement writes them.

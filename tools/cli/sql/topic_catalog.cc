@@ -51,7 +51,8 @@ absl::StatusOr<std::unique_ptr<TopicCatalog>> TopicCatalog::Open(
   if (options.mode == Mode::kQuery)
     RETURN_IF_ERROR(database->Execute("PRAGMA cache_size = -2048"));
   if (options.access.schemas != nullptr)
-    RETURN_IF_ERROR(AddSchemaFunctions(database, options.access.schemas));
+    RETURN_IF_ERROR(AddSchemaFunctions(database, options.access.schemas,
+                                       options.access.reading.client));
   std::unique_ptr<TopicCatalog> catalog(
       new TopicCatalog(database, std::move(options)));
   const auto authorize = [](void* self, int action, const char* first,
@@ -121,7 +122,8 @@ absl::StatusOr<Statement> TopicCatalog::Prepare(const std::string& sql) {
     access().warn(
         "the statement is too large for the check of types, or has syntax that "
         "the check cannot follow, so text that is used as a number or a time "
-        "gets no warning; simplify the statement, or put long lists into a "
+        "gets no warning, and sums of decimals can round; simplify the "
+        "statement, or put long lists into a "
         "topic and join it");
   statement->SetAfterRun([this] { return StoreMissingSchema(); });
   return statement;
@@ -238,6 +240,7 @@ absl::StatusOr<TopicTables*> TopicCatalog::Find(const std::string& name) {
   TopicColumns columns;
   if (options_.columns.contains(topic)) {
     columns = options_.columns.at(topic);
+    RETURN_IF_ERROR(DeclareStoredDecimals(topic));
   } else {
     RangeReader::Options sampling = access().reading;
     sampling.prefetch_bytes = kMiB;
@@ -267,6 +270,17 @@ absl::StatusOr<TopicTables*> TopicCatalog::Find(const std::string& name) {
               .first->second;
 }
 
+// A view may compute with rows that it has read in an earlier run.
+absl::Status TopicCatalog::DeclareStoredDecimals(const std::string& topic) {
+  if (access().schemas == nullptr) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto newest,
+                   access().schemas->FetchVersions(topic + "-value", 1));
+  for (const SchemaCache::Registered* const version : newest)
+    database_.checks().decimals().AddSchema(
+        dynamic_cast<const schema::ValueCodec*>(version->parsed.get()));
+  return absl::OkStatus();
+}
+
 absl::Status TopicCatalog::Clear() {
   absl::Status status;
   trusted_ = true;
@@ -278,7 +292,7 @@ absl::Status TopicCatalog::Clear() {
   names_.clear();
   topics_.clear();
   watches_.clear();
-  database_.checks() = ValueChecks();
+  database_.checks().Clear();
   return absl::OkStatus();
 }
 

@@ -82,6 +82,7 @@ class TopicCatalog {
   absl::StatusOr<std::string> TopicNamed(const std::string& name) const;
   absl::Status AddMissing(const std::string& missing);
   absl::Status AddTables(const std::string& name);
+  absl::Status DeclareStoredDecimals(const std::string& topic);
   std::string HintForColumns() const;
   bool IsDecodingView() const {
     return options_.mode == Mode::kView && access().schemas != nullptr;

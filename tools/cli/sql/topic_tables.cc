@@ -79,11 +79,14 @@ TopicTables::TopicTables(const SqlAccess* access, ValueChecks* checks,
                          std::string topic, TopicExtent extent,
                          TopicColumns columns)
     : access_(*access),
+      decimals_(checks->decimals()),
       topic_(std::move(topic)),
       extent_(std::move(extent)),
       columns_(std::move(columns)),
       watches_(columns_.AddWatches(topic_, *checks)),
-      latest_reader_(std::make_shared<RangeReader>(access->reading)) {}
+      latest_reader_(std::make_shared<RangeReader>(access->reading)) {
+  decimals_.AddSchema(columns_.codec());
+}
 
 TableSource* TopicTables::Source(Kind kind) {
   return sources_.try_emplace(kind, std::make_unique<Table>(this, kind))
@@ -195,10 +198,16 @@ absl::StatusOr<std::unique_ptr<RowCursor>> TopicTables::ReadLog(
   return RowsFrom(reader);
 }
 
+std::unique_ptr<RowCursor> TopicTables::RowsOf(RecordRows::Source source) {
+  const bool reads_errors = std::ranges::any_of(
+      used_, [](const auto& each) { return each.second.Has(kErrorColumn); });
+  return std::make_unique<RecordRows>(&columns_, &watches_, &undecodable_,
+                                      &decimals_, access_.schemas.get(),
+                                      reads_errors, std::move(source));
+}
+
 std::unique_ptr<RowCursor> TopicTables::ReadBatch() {
-  return std::make_unique<RecordRows>(
-      &columns_, &watches_, &undecodable_, access_.schemas.get(),
-      [rest = batch_]() mutable { return std::exchange(rest, {}); });
+  return RowsOf([rest = batch_]() mutable { return std::exchange(rest, {}); });
 }
 
 std::unique_ptr<RowCursor> TopicTables::RowsFrom(
@@ -220,8 +229,7 @@ std::unique_ptr<RowCursor> TopicTables::RowsFrom(
     }
     return chunks;
   };
-  return std::make_unique<RecordRows>(&columns_, &watches_, &undecodable_,
-                                      access_.schemas.get(), next);
+  return RowsOf(next);
 }
 
 }  // namespace barnabas::cli

@@ -103,9 +103,11 @@ class TopicTables {
       Kind kind, const ScanConditions& conditions);
   absl::StatusOr<std::unique_ptr<RowCursor>> ReadLog(const Bounds& bounds);
   std::unique_ptr<RowCursor> ReadBatch();
+  std::unique_ptr<RowCursor> RowsOf(RecordRows::Source source);
   std::unique_ptr<RowCursor> RowsFrom(std::shared_ptr<RangeReader> reader);
 
   const SqlAccess& access_;
+  DecimalChecks& decimals_;
   const std::string topic_;
   const TopicExtent extent_;
   const TopicColumns columns_;

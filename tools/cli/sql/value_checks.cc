@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "proto/types/text.h"
 #include "tools/cli/output/units.h"
 
@@ -20,9 +21,20 @@ ValueWatch* ValueChecks::WatchPath(const std::string& function,
                                    const std::string& path) {
   ValueWatch*& watch = paths_[function][path];
   if (watch == nullptr)
-    watch = AddWatch("the field " + SqlText(path),
+    watch = AddWatch(function == "date_trunc" ? "the result of date_trunc()"
+                                              : "the field " + SqlText(path),
                      ValueWatch::Source::kOtherColumn);
   return watch;
+}
+
+void ValueChecks::AddDecoded(const ValueWatch& watch) {
+  if (absl::string_view topic = watch.name();
+      watch.source() == ValueWatch::Source::kOtherColumn &&
+      absl::ConsumeSuffix(&topic, "._key")) {
+    topics_of_decoded_keys_.emplace(topic);
+  } else {
+    decodes_values_ = true;
+  }
 }
 
 void ValueChecks::OnPathResult(std::string_view function, std::string_view path,
@@ -37,8 +49,28 @@ void ValueChecks::OnMalformedJson(std::string_view text) {
   if (malformed_++ == 0) malformed_example_ = ToUtf8(text.substr(0, 40));
 }
 
+void ValueChecks::Warn(const std::string& warning) {
+  if (warned_.insert(warning).second) pending_.push_back(warning);
+}
+
+void ValueChecks::WarnOfValue(const std::string& problem, const SqlValue& value,
+                              const char* advice) {
+  if (warned_.insert(problem).second)
+    pending_.push_back(absl::StrCat(problem, ExampleText(value), "; ", advice));
+}
+
+void ValueChecks::Clear() {
+  DecimalChecks decimals = std::move(decimals_);
+  decimals.Clear();
+  *this = ValueChecks();
+  decimals_ = std::move(decimals);
+}
+
 std::vector<std::string> ValueChecks::TakeWarnings() {
-  std::vector<std::string> warnings;
+  std::vector<std::string> warnings = std::exchange(pending_, {});
+  for (const auto& [operation, warning] : decimals_.Explain()) {
+    if (warned_.insert(operation).second) warnings.push_back(warning);
+  }
   const auto add = [&](const ValueWatch& about, std::string warning) {
     if (!warning.empty() && warned_.insert(about.name()).second)
       warnings.push_back(std::move(warning));
@@ -61,6 +93,12 @@ std::vector<std::string> ValueChecks::TakeWarnings() {
         SqlText(malformed_example_),
         "); WHERE NOT json_valid(COLUMN) finds the records"));
   return warnings;
+}
+
+std::string ExampleText(const SqlValue& value) {
+  constexpr size_t kShownBytesMax = 48;
+  if (value.is_number() || value.is_null()) return value.Json();
+  return SqlText(ToUtf8(value.bytes.substr(0, kShownBytesMax)));
 }
 
 SqlValue RestoreValue(SqlValue value,

@@ -13,28 +13,48 @@
 #include <tuple>
 #include <vector>
 
+#include "tools/cli/sql/decimal_checks.h"
 #include "tools/cli/sql/value_watch.h"
 
 namespace barnabas::cli {
 
 class ValueChecks {
  public:
-  // Watches are valid as long as this object.
+  // Watches are valid until Clear.
   ValueWatch* AddWatch(std::string name, ValueWatch::Source source);
-  // Watches what a function such as ->> returns for a path.
+  // Watches what a function such as ->> returns for a path, or what
+  // date_trunc() returns for a part.
   ValueWatch* WatchPath(const std::string& function, const std::string& path);
   void AddComparison(const ValueWatch* a, const ValueWatch* b,
                      ValueWatch::Comparison how) {
     comparisons_.emplace_back(a, b, how);
   }
 
+  // Says that decode() or field() gets the values of this watch.
+  void AddDecoded(const ValueWatch& watch);
+
   void OnPathResult(std::string_view function, std::string_view path,
                     const SqlValue& result);
   void OnMalformedJson(std::string_view text);
+  // Adds a warning unless it was added before. Its text must not depend on the
+  // rows.
+  void Warn(const std::string& warning);
+  // Adds a warning with the first value that has this problem.
+  void WarnOfValue(const std::string& problem, const SqlValue& value,
+                   const char* advice);
 
   // Returns the warnings that no earlier call has returned. Each watch gives
   // at most one about rounding, and one other.
   std::vector<std::string> TakeWarnings();
+  // Forgets the statements, but not which stored columns have decimals.
+  void Clear();
+
+  DecimalChecks& decimals() { return decimals_; }
+  const std::set<std::string>& topics_of_decoded_keys() const {
+    return topics_of_decoded_keys_;
+  }
+  // Whether the statements decode anything but keys.
+  bool decodes_values() const { return decodes_values_; }
 
   // Whether kNumberCollation orders by value. Otherwise it is the default
   // collation, because CAST(column AS TEXT) inherits it.
@@ -50,11 +70,18 @@ class ValueChecks {
       std::tuple<const ValueWatch*, const ValueWatch*, ValueWatch::Comparison>>
       comparisons_;
   bool collates_numbers_ = false;
+  DecimalChecks decimals_;
+  std::set<std::string> topics_of_decoded_keys_;
+  bool decodes_values_ = false;
 
+  std::vector<std::string> pending_;
   std::set<std::string> warned_;
   int64_t malformed_ = 0;
   std::string malformed_example_;
 };
+
+// Returns the beginning of a value in quotes, for a message.
+std::string ExampleText(const SqlValue& value);
 
 // Restores in a value what SQLite does not keep: that it is nested JSON, or a
 // number that was passed as text. It comes from one of `sources`.

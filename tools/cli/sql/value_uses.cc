@@ -11,9 +11,13 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "proto/types/text.h"
 
 namespace barnabas::cli {
 namespace {
+
+constexpr char kNumericCastName[] = "the result of CAST AS NUMERIC";
 
 std::set<ValueWatch*> NumericColumns(const SqlOperand& value) {
   std::set<ValueWatch*> watches = value.origins;
@@ -51,6 +55,7 @@ bool HasLiteral(const SqlOperand& value, std::string_view text) {
 
 void SqlOperand::Merge(const SqlOperand& other) {
   origins.insert(other.origins.begin(), other.origins.end());
+  decimals.insert(other.decimals.begin(), other.decimals.end());
   if (terms != other.terms) terms.clear();
   if (affinity != other.affinity) affinity.reset();
   if (collation != other.collation) collation = Collation::kEither;
@@ -59,7 +64,10 @@ void SqlOperand::Merge(const SqlOperand& other) {
 }
 
 SqlOperand SqlOperand::Passed() const {
-  return {.origins = origins, .indirect = indirect, .unmarked = unmarked};
+  return {.origins = origins,
+          .indirect = indirect,
+          .unmarked = unmarked,
+          .decimals = decimals};
 }
 
 Affinity AffinityOfType(const std::string& type) {
@@ -174,12 +182,18 @@ SqlOperand ValueUses::Cast(const SqlOperand& value, const std::string& type) {
   if (affinity == Affinity::kNumeric) {
     Use(value, ValueWatch::kComputed);
     if (!IsOneOf("real", type)) NeedNumbers(value);
+    if (IsOneOf("numeric", type))
+      result = Unobserved(kNumericCastName, ValueWatch::kInteger);
   } else {
     ReadAsText({.origins = NumericColumns(value), .indirect = value.indirect},
                ValueWatch::kReadAsText);
     result =
         affinity == Affinity::kText ? ResultOf("||", {}) : Unobserved("a blob");
   }
+  // A cast to an integer or to floating point ends a decimal.
+  if (affinity == Affinity::kText || IsOneOf("numeric", type) ||
+      IsOneOf("decimal", type))
+    result.decimals = value.decimals;
   result.affinity = affinity;
   result.collation = value.collation;
   return result;
@@ -227,6 +241,7 @@ SqlOperand ValueUses::Call(const std::string& name,
   UseArguments(name, arguments, all);
   if (is("nullif likely unlikely likelihood")) return arguments[0].Passed();
   SqlOperand result = ResultOf(name, arguments);
+  result.decimals = FollowDecimals(name, arguments, all);
   if (is("+ - * abs")) result.terms = TermsOf(arguments);
   if (is("trim ltrim rtrim replace"))
     cleaned_.emplace_back(*result.origins.begin(), arguments[0]);
@@ -243,16 +258,30 @@ void ValueUses::UseArguments(const std::string& name,
                !watch->HasSeen(ValueWatch::kReal);
       }))
     Use({TermsOf(arguments)}, kDivided);
+  if (const Watches terms = is("/") ? TermsOf(arguments) : Watches();
+      std::ranges::count(terms, kNumericCastName, &ValueWatch::name) > 0 &&
+      std::ranges::none_of(
+          terms, [](auto* watch) { return watch->HasSeen(ValueWatch::kReal); }))
+    checks_.Warn(
+        "CAST AS NUMERIC leaves an integer an integer, whose division drops "
+        "the remainder; use CAST AS REAL");
+  if (is("round") && arguments.size() > 1) Use(arguments[1], kDigits);
   if (is("%")) Use({TermsOf(arguments)}, kTruncated);
   // These arguments are read as integers, so the text 1e-05 would count as 1.
   for (size_t i = 1; i < arguments.size() && is("round substr substring"); ++i)
     NeedNumbers(arguments[i]);
+  if (is("decode field")) {
+    for (const ValueWatch* const watch : arguments[0].origins)
+      checks_.AddDecoded(*watch);
+  }
   if (is("number exists")) return;
-  if (is("count")) return Use(all, kTestedForNull);
-  if (is("+ - * / and or not sum total avg round")) return Use(all, kComputed);
-  if (is("length hex")) return ReadAsText(all, 0);
+  if (is("count median quantile_cont stddev")) return Use(all, kTestedForNull);
+  if (is("+ - * / and or not sum total avg round decimal_add decimal_sub "
+         "decimal_mul"))
+    return Use(all, kComputed);
+  if (is("length hex")) return ReadAsText(all, is("length") ? kMeasured : 0);
   if (is("|| like glob regexp substr substring replace trim ltrim rtrim lower "
-         "upper instr group_concat string_agg concat concat_ws"))
+         "upper instr group_concat string_agg concat concat_ws regexp_extract"))
     return ReadAsText(all, kReadAsText);
   if (is("abs sign floor ceil ceiling trunc sqrt pow power exp ln log log2 "
          "log10 mod sin cos tan radians degrees")) {
@@ -289,6 +318,7 @@ SqlOperand ValueUses::ResultOf(const std::string& name,
       result.origins.insert(checks_.WatchPath(name, path->name()));
     return result;
   }
+  if (name == "date_trunc") return {{checks_.WatchPath(name, "")}};
   if (name == "strftime" && !arguments.empty() &&
       std::ranges::count(arguments[0].origins, "%s", &ValueWatch::name) > 0)
     return Unobserved("the result of strftime('%s')", ValueWatch::kIntegerText,
@@ -299,10 +329,11 @@ SqlOperand ValueUses::ResultOf(const std::string& name,
     std::string_view example = "";
   } kResults[] = {
       {"count sum total avg abs round length instr number unixepoch julianday "
-       "floor ceil json_array_length",
+       "floor ceil json_array_length median quantile_cont stddev decimal_add "
+       "decimal_sub decimal_mul connect_decimal",
        ValueWatch::kInteger},
       {"substr substring replace trim ltrim rtrim lower upper strftime printf "
-       "format",
+       "format concat regexp_extract",
        ValueWatch::kIntegerText},
       {"json json_array json_object json_group_array json_group_object "
        "json_insert json_set json_replace json_remove json_patch",
@@ -316,6 +347,43 @@ SqlOperand ValueUses::ResultOf(const std::string& name,
     if (IsOneOf(name, functions)) return Unobserved(label, kind, example);
   }
   return Unobserved(label);
+}
+
+DecimalChecks::Sources ValueUses::FieldsIn(const std::string& path) {
+  DecimalChecks::Sources fields;
+  for (const absl::string_view name :
+       absl::StrSplit(path, absl::ByAnyChar("$.[]\""), absl::SkipEmpty())) {
+    if (!Spend(sizeof(DecimalChecks::Source))) break;
+    fields.insert(checks_.decimals().Field(AsStd(name)));
+  }
+  return fields;
+}
+
+DecimalChecks::Sources ValueUses::FollowDecimals(
+    const std::string& name, const std::vector<SqlOperand>& arguments,
+    const SqlOperand& all) {
+  const auto is = [&](const char* names) { return IsOneOf(name, names); };
+  DecimalChecks& decimals = checks_.decimals();
+  DecimalChecks::Sources sources = arguments[0].decimals;
+  if (is("decimal_add decimal_sub decimal_mul connect_decimal"))
+    return {decimals.Function(name)};
+  if (is("sum total")) decimals.Add(sources);
+  if (is("sum total abs round floor ceil ceiling trunc number decode json "
+         "json_group_array trim") ||
+      (is("-") && arguments.size() == 1))
+    return sources;
+  if (is("json_array json_object json_group_object")) return all.decimals;
+  if (is("-> ->> json_extract field")) {
+    for (const ValueWatch* const path : arguments.back().origins) {
+      if (IsLiteral(path)) sources.merge(FieldsIn(path->name()));
+    }
+    return sources;
+  }
+  if (is("+ - * / %")) decimals.Round(all.decimals, name);
+  if (is("avg median quantile_cont stddev mod pow power sqrt exp ln log log2 "
+         "log10"))
+    decimals.Round(all.decimals, name + "()");
+  return {};
 }
 
 void ValueUses::Store(const SqlOperand& value, const SqlOperand& column) {

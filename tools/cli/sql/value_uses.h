@@ -45,6 +45,8 @@ struct SqlOperand {
   bool indirect = false;
   // Whether it may have lost SQLite's mark of JSON.
   bool unmarked = false;
+  // The value is a decimal if one of these sources has decimals.
+  DecimalChecks::Sources decimals = {};
 };
 
 Affinity AffinityOfType(const std::string& type);
@@ -68,6 +70,9 @@ class ValueUses {
   // Applies a function, or an operator that is no comparison.
   SqlOperand Call(const std::string& name,
                   const std::vector<SqlOperand>& arguments);
+
+  // Returns the fields that a path into JSON names.
+  DecimalChecks::Sources FieldsIn(const std::string& path);
 
   static void Use(const SqlOperand& value, uint32_t uses);
   void NeedNumbers(const SqlOperand& value);
@@ -95,6 +100,11 @@ class ValueUses {
                     const SqlOperand& all);
   SqlOperand ResultOf(const std::string& name,
                       const std::vector<SqlOperand>& arguments);
+  // Records what a call does to decimals, and returns the sources of its
+  // result.
+  DecimalChecks::Sources FollowDecimals(
+      const std::string& name, const std::vector<SqlOperand>& arguments,
+      const SqlOperand& all);
   void Link(ValueWatch* a, ValueWatch* b);
   void SpreadOverLinks(Watches& watches) const;
 

@@ -124,9 +124,13 @@ void ValueWatch::Observe(const SqlValue& value) {
   if (value.is_number()) {
     const Kind kind = value.type == SqlValue::Type::kReal ? kReal : kInteger;
     if (!HasSeen(kind)) Note(kind, value.Plain());
+    if (IsUsed(kDigits) && (value.integer < 0 || value.real < 0))
+      Note(kNegative, "");
   } else if (value.type == SqlValue::Type::kBlob) {
     Note(kBlob, "");
   } else if (value.nested) {
+    // AddWatches notes an empty object before the first value.
+    if (HasSeen(kNested) && examples_[kNested] == "{}") seen_ &= ~kNested;
     Note(kNested, value.bytes);
   } else if (value.bytes.empty()) {
     Note(kEmpty, "");
@@ -203,6 +207,22 @@ std::string ValueWatch::Describe(uint32_t kinds) const {
   return absl::StrCat(name_, " (such as ", example, ")");
 }
 
+std::string ValueWatch::AdviceForConnect() const {
+  static const RE2 kObject(R"(\{\s*("scale":[^,]*,\s*"value"|)"
+                           R"("value":[^,]*,\s*"(precision|scale)).*)");
+  static const RE2 kBase64(R"(([\w+/]{4})*[\w+/]{2}[\w+/=]{2})");
+  if (source_ != Source::kOtherColumn) return "";
+  if (const uint32_t kinds = kNested | kLikeNested;
+      HasSeen(kinds) && RE2::FullMatch(ExampleOf(kinds), kObject))
+    return "connect_decimal(COLUMN) gives the number in a decimal of Kafka "
+           "Connect";
+  if (const uint32_t kinds = kOtherText | kFormatted;
+      HasSeen(kinds) && RE2::FullMatch(ExampleOf(kinds), kBase64))
+    return "connect_decimal(COLUMN, SCALE) gives the number in a decimal of "
+           "Kafka Connect";
+  return "";
+}
+
 std::string ValueWatch::AdviceForNumbers() const {
   if (HasSeen(kTruthWord)) return "write lower(COLUMN) = 'true'";
   if (HasSeen(kIsoTime) && source_ == Source::kLiteral)
@@ -212,16 +232,24 @@ std::string ValueWatch::AdviceForNumbers() const {
   if (HasSeen(kLongId))
     return "write long ids in single quotes, and sort them by "
            "format('%40s', COLUMN)";
+  // A word of four letters is also base64, so the other advice remains.
+  std::string connect = AdviceForConnect();
+  if (!connect.empty()) connect.insert(0, "; ");
   if (HasSeen(kFormatted))
     return "remove signs and separators, as in number(replace(COLUMN, ',', "
-           "'.'))";
+           "'.'))" +
+           connect;
   return absl::StrCat(
       "number(COLUMN) gives numbers, and NULL for ",
       HasSeen(kMissing) ? SqlText(ExampleOf(kMissing)) : "other text",
-      "; CAST(COLUMN AS TEXT) gives text");
+      "; CAST(COLUMN AS TEXT) gives text", connect);
 }
 
 std::string ValueWatch::ExplainOrder() const {
+  if (const uint32_t kinds = kNested | kLikeNested;
+      HasSeen(kinds) && !AdviceForConnect().empty())
+    return absl::StrCat(Describe(kinds), " is ordered as text; ",
+                        AdviceForConnect());
   // A few titles such as "1984" do not make a column one of numbers.
   if (majority_ < 0) return "";
   if (unsorted_ & kAnyDate)
@@ -290,6 +318,16 @@ std::string ValueWatch::ExplainUses() const {
     return absl::StrCat(Describe(kInteger),
                         " has integers among its fractions, and a division of "
                         "integers drops the remainder; multiply by 1.0 first");
+  if (HasSeen(kNegative)) return kNegativeDigitsWarning;
+  // The name of a path ends with a quote, and ->> returns a list as plain text.
+  // For a stored key or value, the user expects the number of characters.
+  if (const uint32_t kinds =
+          name_.ends_with('\'') ? kNested | kLikeNested : kNested;
+      IsUsed(kMeasured) && HasSeen(kinds))
+    return absl::StrCat(
+        "length() counts the characters of the JSON in ", Describe(kinds),
+        "; json_array_length(COLUMN) counts the items of a "
+        "list, and length(CAST(COLUMN AS TEXT)) the characters");
   if (IsUsed(kTruncated) && HasSeen(kReal))
     return absl::StrCat("% drops the fractions of ", Describe(kReal),
                         "; mod(A, B) keeps them");
@@ -312,10 +350,11 @@ std::string ValueWatch::ExplainRounding() const {
           ? IsUsed(kPrinted) && !IsUsed(kArgument)
           : keeps_spelling_ && !IsUsed(~(kPrinted | kTestedForNull));
   if (keeps_digits) return "";
-  return absl::StrCat(Describe(kLongDecimal),
-                      " has decimals with more than 15 digits, which SQL "
-                      "rounds when it uses them as numbers; decode(_value) ->> "
-                      "'$.PATH' gives all digits as text");
+  return absl::StrCat(
+      Describe(kLongDecimal),
+      " has decimals with more than 15 digits, which SQL "
+      "rounds when it uses them as numbers; decode(_value) ->> "
+      "'$.PATH' gives all digits as text, and DuckDB computes with 38 digits");
 }
 
 std::string ValueWatch::ExplainTimes(const ValueWatch& other,
@@ -370,8 +409,10 @@ std::string ValueWatch::ExplainComparison(const ValueWatch& other,
       other.source_ != Source::kUnobserved)
     return absl::StrCat(
         Describe(kAnyJson), " has the quotes or brackets of JSON, unlike ",
-        other.Describe(plain),
-        "; COLUMN ->> 'NAME' reads a field, and COLUMN ->> '$' reads a string");
+        other.Describe(plain), "; ",
+        AdviceForConnect().empty() ? "COLUMN ->> 'NAME' reads a field, and "
+                                     "COLUMN ->> '$' reads a string"
+                                   : AdviceForConnect());
   // A word is rightly unequal to each number.
   uint32_t misjudged =
       how.ranges ? kAnyText : kLikeNumber | kTruthWord | kAnyDate;

@@ -25,6 +25,9 @@ inline constexpr char kNumberCollation[] = "number";
 inline constexpr char kTimeCollation[] = "time";
 // Shows how `_time` is written.
 inline constexpr char kTimeExample[] = "2026-01-31T12:00:00.000Z";
+inline constexpr char kNegativeDigitsWarning[] =
+    "round() takes a negative number of digits as 0; to round to thousands, "
+    "write round(COLUMN / 1000.0) * 1000";
 
 // What SQLite converts operands to before it compares them.
 enum class Affinity { kNone, kText, kNumeric };
@@ -65,6 +68,8 @@ class ValueWatch {
     // A decimal of a schema with more digits than floating point has. It is no
     // text, and it may be inside a nested value.
     kLongDecimal = 1 << 19,
+    // A negative number that a statement uses as kDigits.
+    kNegative = 1 << 20,
 
     kAnyNumber = kInteger | kReal,
     kAnyText = 2 * kOtherText - kEmpty,
@@ -85,19 +90,23 @@ class ValueWatch {
     kPrinted = 1 << 4,
     // An argument of a function or an operator that does not just return it.
     kArgument = 1 << 5,
+    // The argument of length().
+    kMeasured = 1 << 6,
+    // The second argument of round().
+    kDigits = 1 << 7,
     // The following uses need to know the kind of each text.
-    kCompared = 1 << 6,
-    kOrdered = 1 << 7,
-    kComputed = 1 << 8,
-    kDivided = 1 << 9,
-    kConverted = 1 << 10,
-    kTestedForNull = 1 << 11,
-    kComparedWithEmpty = 1 << 12,
-    kReadAsTime = 1 << 13,
-    kReadAsJulianDay = 1 << 14,
-    kComparedWithNumber = 1 << 15,
+    kCompared = 1 << 8,
+    kOrdered = 1 << 9,
+    kComputed = 1 << 10,
+    kDivided = 1 << 11,
+    kConverted = 1 << 12,
+    kTestedForNull = 1 << 13,
+    kComparedWithEmpty = 1 << 14,
+    kReadAsTime = 1 << 15,
+    kReadAsJulianDay = 1 << 16,
+    kComparedWithNumber = 1 << 17,
     // An operand of %.
-    kTruncated = 1 << 16,
+    kTruncated = 1 << 18,
   };
 
   enum class Source {
@@ -157,6 +166,8 @@ class ValueWatch {
   const std::string& ExampleOf(uint32_t kinds) const;
   // Returns the name with an example of one of these kinds.
   std::string Describe(uint32_t kinds) const;
+  // Returns how to read the examples as decimals of Kafka Connect, or "".
+  std::string AdviceForConnect() const;
   std::string AdviceForNumbers() const;
   std::string ExplainOrder() const;
   std::string ExplainTimes(const ValueWatch& other, Comparison how) const;

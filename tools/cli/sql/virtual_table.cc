@@ -181,8 +181,12 @@ constexpr sqlite3_module kTopicModule = [] {
   };
   module.xColumn = [](sqlite3_vtab_cursor* cursor, sqlite3_context* context,
                       int column) {
-    if (RowsOf(cursor) != nullptr)
-      RowsOf(cursor)->Get(column).SetResult(context);
+    if (RowsOf(cursor) == nullptr) return SQLITE_OK;
+    const SqlValue value = RowsOf(cursor)->Get(column);
+    value.SetResult(context);
+    if (value.type == SqlValue::Type::kBlob)
+      sqlite3_result_subtype(
+          context, column == kKeyColumn ? kKeySubtype : kValueSubtype);
     return SQLITE_OK;
   };
   // SQLite compares these ids for OR and for RIGHT JOIN.

@@ -30,6 +30,10 @@ enum RecordColumn : int {
 inline constexpr const char* kRecordColumnNames[] = {
     "_partition", "_offset", "_time", "_key", "_value", "_headers", "_error"};
 
+// SQLite's subtypes for the blobs of `_key` and `_value`.
+inline constexpr unsigned kKeySubtype = 'K';
+inline constexpr unsigned kValueSubtype = 'V';
+
 // A set of columns, in which bit 63 stands for all further ones.
 struct ColumnMask {
   uint64_t bits = ~uint64_t{0};

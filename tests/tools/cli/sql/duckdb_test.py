@@ -2,6 +2,7 @@
 
 import csv
 import datetime
+import decimal
 import json
 import os
 import pathlib
@@ -53,6 +54,37 @@ QUERIES = [
     for operator in ('UNION', 'UNION ALL', 'INTERSECT', 'EXCEPT')
     for other in ('price', 'n', 'price + 1')]
 
+FUNCTIONS = [
+    query.format(call)
+    for call in ('median(price)', 'median(n)', 'median(DISTINCT n)',
+                 'quantile_cont(price, 0.9)', 'quantile_cont(price, -0.2)',
+                 'stddev(price)', 'stddev(n) FILTER (WHERE paid)')
+    for query in ('SELECT {} FROM t', 'SELECT {} FROM t WHERE id < 0',
+                  'SELECT {} FROM t GROUP BY city ORDER BY city',
+                  'SELECT {} FROM t GROUP BY id ORDER BY id')
+] + [
+    f'SELECT median(price) OVER w, stddev(x) OVER w FROM (SELECT *, '
+    f'CASE WHEN id = 5 THEN 1e6 ELSE price END AS x FROM t) '
+    f'WINDOW w AS ({window}) ORDER BY id'
+    for window in ('PARTITION BY city', 'ORDER BY n',
+                   'ORDER BY id ROWS BETWEEN 3 PRECEDING AND 1 PRECEDING')
+] + [
+    f"SELECT date_trunc('{part}', day), date_trunc('{part}', moment) FROM t "
+    'ORDER BY id'
+    for part in ('millennium', 'century', 'decade', 'isoyear', 'year',
+                 'quarter', 'month', 'week', 'DAY', 'hours', 'minute', 's')
+] + [
+    "SELECT regexp_extract(code, '[1-5]+'), regexp_extract(code, '0(1)?(.)', "
+    "1), regexp_extract(NULL, code), concat(city, NULL, n, '-', price), "
+    'concat(NULL) FROM t ORDER BY id']
+
+DECIMAL_SUMS = [
+    'SELECT sum(fee), sum(DISTINCT fee), sum(fee) FILTER (WHERE n > 9) FROM t',
+    'SELECT sum(fee) FROM t WHERE id < 0',
+    'SELECT sum(fee) FROM t GROUP BY n ORDER BY n',
+    'SELECT sum(fee) FROM t GROUP BY id ORDER BY id',
+    'SELECT sum(fee) OVER (ORDER BY id ROWS 5 PRECEDING) FROM t ORDER BY id']
+
 
 def generated_rows() -> list[dict[str, Any]]:
     print('seed', SEED)
@@ -61,6 +93,8 @@ def generated_rows() -> list[dict[str, Any]]:
              'price': chance.randint(-40, 500) / 4 if i % 9 else None,
              'code': f'{i % 30 * 7:03}', 'city': chance.choice('ABCD'),
              'day': datetime.date(2025, 11, 1) + datetime.timedelta(i),
+             'moment': datetime.datetime(2020, 12, 30) + datetime.timedelta(
+                 seconds=i * 654321) if i % 7 else None,
              'paid': i % 3 == 0} for i in range(300)]
 
 
@@ -111,6 +145,33 @@ class DuckdbTest(dev_cluster.ClusterTest):
     def test_json_gives_equal_answers_without_warnings(self) -> None:
         run(f'barnabas produce lines < {self.file}')
         self.check('lines', QUERIES)
+
+    def test_added_functions_give_equal_answers(self) -> None:
+        run(f'barnabas produce functions < {self.file}')
+        self.check('functions', FUNCTIONS)
+
+    def test_sums_of_decimals_have_equal_digits(self) -> None:
+        chance = random.Random(SEED)
+        self.file.write_text(''.join(json.dumps({
+            'id': row['id'], 'n': row['n'], 'fee': row['price'] and str(
+                decimal.Decimal(chance.randint(-10**12, 10**12)).scaleb(-4))
+            or None}) + '\n' for row in self.rows))
+        self.oracle.sql(
+            'CREATE OR REPLACE TABLE t AS SELECT id, n, fee::DECIMAL(18, 4) '
+            f"AS fee FROM read_json('{self.file}')")
+        run('barnabas schema register fees-value - --type avro',
+            feed=json.dumps({'type': 'record', 'name': 'Fee', 'fields': [
+                {'name': 'id', 'type': 'int'}, {'name': 'n', 'type': 'int'},
+                {'name': 'fee', 'type': ['null', {
+                    'type': 'bytes', 'logicalType': 'decimal',
+                    'precision': 18, 'scale': 4}]}]}))
+        run(f'barnabas produce fees --schema latest < {self.file}')
+        for query in DECIMAL_SUMS:
+            done = run(['barnabas', 'sql', '-ojson', '--table=t=fees', query])
+            rows = json.loads(done.stdout, parse_float=decimal.Decimal)
+            self.assertEqual(
+                (self.oracle.sql(query).fetchall(), ''),
+                ([tuple(row.values()) for row in rows], done.stderr), query)
 
     def test_csv_gives_equal_answers_without_warnings(self) -> None:
         self.produce_csv('cells', as_spreadsheet=False)

@@ -4,7 +4,7 @@ import sqlite3
 
 from harness import dev_cluster
 from harness.commands import run
-from harness.sql_topics import produce
+from harness.sql_topics import produce, query
 
 COLUMNS: dict[str, list[object]] = {
     'n': ['1', '2', '3', '10'],
@@ -186,6 +186,58 @@ class TypesTest(dev_cluster.ClusterTest):
         self.assert_answers({
             'max(1.0 * v / 4), max((n + 2) / 4), max(n % 2) FROM t': '2.5,3,1',
             'mod(v, 2) FROM t WHERE n = 3': '-1.5'})
+
+    def test_ignored_and_unknown_arguments_get_a_warning(self) -> None:
+        self.assert_warnings({f'{call} FROM t': part for call, part in {
+            'round(n, -3)': 'negative', 'round(n, 1 - n)': 'negative',
+            'round(n, v)': 'negative',
+            'CAST(n AS DECIMAL) / 2': 'AS REAL',
+            'CAST(n AS NUMERIC) / 2': 'AS REAL',
+            'CAST(v AS NUMERIC(5, 1))': 'ignores its digits',
+            'CAST(ms AS TIMESTAMP)': 'lacks that type',
+            'length(list)': 'json_array_length',
+            "length(_value ->> 'list')": 'json_array_length',
+            "strftime('%Y %a', _time)": "format '%Y %a'",
+            "strftime(_time, '%H')": 'format comes first',
+            "date(_time, '%Y')": 'format comes first',
+            "date(_time, '+1 week')": "modifier '+1 week'",
+            "date('today')": "time 'today'",
+            "format('{}', n)": 'ignores an argument',
+            "format('%d%b', n, n)": 'part of its format',
+            "date_trunc('day', us)": "NULL for '1/2/2026'",
+            "date_trunc('day', _time) = '2026-01-01'": 'differs'}.items()})
+        self.assert_answers({
+            "round(v, n), CAST(v AS NUMERIC), length(_value) > 0, "
+            "format('%*d%%', 1, n), strftime('%H', _time, '+2 hours'), "
+            "date(ms / 1000, 'unixepoch') FROM t LIMIT 1":
+                '1.1,1.1,1,1%,02,2026-01-01'})
+
+    def test_wrong_arguments_of_added_functions_are_errors(self) -> None:
+        for call, part in {
+                'median(na)': "not 'NA'", 'quantile_cont(n, 95)': '0 to 1',
+                'quantile_cont(n, n / 10.0)': 'constant',
+                "date_trunc(_time, 'day')": 'does not know the part',
+                "regexp_extract(na, '(')": 'regexp_extract(): ',
+                "regexp_extract(na, 'a', 'i')": '(?i)'}.items():
+            done = run(['barnabas', 'sql', f'SELECT {call} FROM t'],
+                       check=False)
+            self.assertNotEqual(0, done.returncode, call)
+            self.assertIn(part, done.stderr)
+
+    def test_sums_without_decimals_are_those_of_sqlite(self) -> None:
+        reference = sqlite3.connect(':memory:')
+        for values in ("(0.1), (0.2), (NULL), ('3'), ('1.5x'), (1e16), (-1e16)",
+                       "(NULL), (9007199254740993), ('2'), (-5)"):
+            statement = (
+                'SELECT sum(column1) OVER w, total(column1) OVER w, '
+                f'typeof(sum(column1) OVER w) FROM (VALUES {values}) '
+                'WINDOW w AS (ROWS 2 PRECEDING)')
+            self.assertEqual(reference.execute(statement).fetchall(), [
+                (total if kind != 'real' else float(total), float(real), kind)
+                for total, real, kind in query(statement)])
+        self.assertIn('integer overflow', run(
+            ['barnabas', 'sql', 'SELECT sum(9223372036854775807) FROM t'],
+            check=False).stderr)
 
     def test_spelling_does_not_change_an_answer(self) -> None:
         self.assert_answers({
