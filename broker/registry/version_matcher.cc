@@ -2,6 +2,7 @@
 
 #include <climits>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -9,11 +10,11 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "absl/hash/hash.h"
 #include "absl/status/statusor.h"
 #include "metadata/schema/meaning.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/credentials/scram.h"
 
 namespace barnabas::broker {
 namespace {
@@ -27,6 +28,12 @@ bool KeepsReferences(const v1::Schema& sent, const v1::Schema& stored) {
     return all;
   };
   return sent.references().empty() || sorted(sent) == sorted(stored);
+}
+
+schema::Meaning ShortMeaning(const schema::ParsedSchema& parsed) {
+  const schema::Meaning meaning = parsed.FindMeaning();
+  return {credentials::Digest(credentials::Hash::kSha256, meaning.structure),
+          meaning.options, meaning.format};
 }
 
 }  // namespace
@@ -44,28 +51,14 @@ absl::StatusOr<const image::SubjectVersion*> VersionMatcher::Find(
     return true;
   });
   if (versions.empty()) return nullptr;
-  const schema::Meaning sent = search.parsed.FindMeaning();
-  const absl::Hash<std::string> hash;
-  const size_t sent_hash = hash(sent.structure);
+  const schema::Meaning sent = ShortMeaning(search.parsed);
   const image::SubjectVersion* best = nullptr;
   int fewest = search.accept_similar ? INT_MAX : 1;
   for (size_t at = versions.size(); at-- > 0 && fewest > 0;) {
     const image::StoredSchema& stored =
         *view.state().FindSchema(versions[at]->id);
-    if (Recall(stored.fingerprint).value_or(sent_hash) != sent_hash) continue;
-    if (expired())
-      return MakeError(ErrorCode::kOverloaded,
-                       "the versions of subject " + search.subject +
-                           " have not all been compared yet",
-                       "try again");
-    ASSIGN_OR_RETURN(const schema::Imports imports,
-                     view.Imports(stored.schema));
-    ASSIGN_OR_RETURN(
-        const auto parsed,
-        schema::Parse(stored.schema.type(), stored.schema.text(), imports));
-    const schema::Meaning meaning = parsed->FindMeaning();
-    Remember(stored.fingerprint, hash(meaning.structure));
-    std::optional<int> count = schema::CountDifferences(sent, meaning);
+    ASSIGN_OR_RETURN(const Kept meaning, MeaningOf(view, stored, expired));
+    std::optional<int> count = schema::CountDifferences(sent, *meaning);
     if (!count.has_value()) continue;
     if (!KeepsReferences(search.schema, stored.schema)) ++*count;
     if (*count >= fewest) continue;
@@ -75,17 +68,34 @@ absl::StatusOr<const image::SubjectVersion*> VersionMatcher::Find(
   return best;
 }
 
-std::optional<size_t> VersionMatcher::Recall(const std::string& fingerprint) {
+absl::StatusOr<VersionMatcher::Kept> VersionMatcher::MeaningOf(
+    const view::SchemaView& view, const image::StoredSchema& stored,
+    absl::FunctionRef<bool()> expired) {
+  {
+    const absl::MutexLock lock(&mutex_);
+    const auto known = meanings_.find(stored.fingerprint);
+    if (known != meanings_.end()) return known->second;
+  }
+  if (expired())
+    return MakeError(ErrorCode::kOverloaded,
+                     "the broker has not yet read all versions of the subject",
+                     "try again");
+  ASSIGN_OR_RETURN(const schema::Imports imports, view.Imports(stored.schema));
+  ASSIGN_OR_RETURN(
+      const auto parsed,
+      schema::Parse(stored.schema.type(), stored.schema.text(), imports));
+  const Kept meaning = std::make_shared<schema::Meaning>(ShortMeaning(*parsed));
+  constexpr int64_t kEntryBytes = 256;
+  const int64_t bytes =
+      kEntryBytes +
+      std::ssize(meaning->options) * int64_t{sizeof(schema::Meaning::Option)};
   const absl::MutexLock lock(&mutex_);
-  const auto found = hashes_.find(fingerprint);
-  if (found == hashes_.end()) return std::nullopt;
-  return found->second;
-}
-
-void VersionMatcher::Remember(const std::string& fingerprint, size_t hash) {
-  const absl::MutexLock lock(&mutex_);
-  if (hashes_.size() >= kHashesMax) hashes_.clear();
-  hashes_[fingerprint] = hash;
+  kept_bytes_ += bytes;
+  if (kept_bytes_ > kKeptBytesMax) {
+    meanings_.clear();
+    kept_bytes_ = bytes;
+  }
+  return meanings_[stored.fingerprint] = meaning;
 }
 
 }  // namespace barnabas::broker

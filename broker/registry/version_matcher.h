@@ -1,16 +1,15 @@
 // VersionMatcher: finds the version of a subject that means the same as a
 // schema with another fingerprint.
 //
-// It remembers a hash of the structure of each stored schema that it has
-// parsed, so a later search parses only the versions that can match.
-// Thread-safe.
+// It keeps the meaning of each stored schema that it has parsed, with hashes in
+// place of texts, so that a later search parses nothing. Thread-safe.
 //
 // Errors: OVERLOADED if `expired` ends the search. A repetition continues it.
 #ifndef BARNABAS_BROKER_REGISTRY_VERSION_MATCHER_H_
 #define BARNABAS_BROKER_REGISTRY_VERSION_MATCHER_H_
 
-#include <cstddef>
-#include <optional>
+#include <cstdint>
+#include <memory>
 #include <string>
 
 #include "absl/base/thread_annotations.h"
@@ -20,13 +19,15 @@
 #include "absl/synchronization/mutex.h"
 #include "metadata/schema/parsed_schema.h"
 #include "metadata/view/schema_view.h"
+#include "proto/types/units.h"
 
 namespace barnabas::broker {
 
 class VersionMatcher {
  public:
-  // More than a registry can hold. At this size, all hashes are forgotten.
-  static constexpr size_t kHashesMax = 400'000;
+  // This is enough for the largest registry with ordinary schemas. At this
+  // size, the matcher forgets all meanings.
+  static constexpr int64_t kKeptBytesMax = 128 * kMiB;
 
   struct Search {
     const std::string& subject;
@@ -44,12 +45,16 @@ class VersionMatcher {
       absl::FunctionRef<bool()> expired);
 
  private:
-  std::optional<size_t> Recall(const std::string& fingerprint);
-  void Remember(const std::string& fingerprint, size_t hash);
+  using Kept = std::shared_ptr<const schema::Meaning>;
+
+  absl::StatusOr<Kept> MeaningOf(const view::SchemaView& view,
+                                 const image::StoredSchema& stored,
+                                 absl::FunctionRef<bool()> expired);
 
   absl::Mutex mutex_;
   // By fingerprint, which also covers the references of a schema.
-  absl::flat_hash_map<std::string, size_t> hashes_ ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_map<std::string, Kept> meanings_ ABSL_GUARDED_BY(mutex_);
+  int64_t kept_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace barnabas::broker

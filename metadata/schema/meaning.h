@@ -6,9 +6,10 @@
 #ifndef BARNABAS_METADATA_SCHEMA_MEANING_H_
 #define BARNABAS_METADATA_SCHEMA_MEANING_H_
 
-#include <map>
+#include <cstddef>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "barnabas/v1/schemas.pb.h"
 
@@ -16,7 +17,10 @@ namespace barnabas::schema {
 
 struct Meaning {
   struct Option {
-    std::string value;
+    // The hashes of the element with the option's name, and of the value. They
+    // are valid only in this process.
+    size_t key = 0;
+    size_t value = 0;
     // Whether some clients leave it out when they print the schema.
     bool may_be_omitted = false;
     // Whether no import defines it. It then has no form in the other format.
@@ -26,8 +30,8 @@ struct Meaning {
   // Everything but the options, with the types that the schema uses from its
   // references.
   std::string structure;
-  // The options of Protobuf, by element and option.
-  std::map<std::string, Option> options = {};
+  // The options of Protobuf, sorted by key.
+  std::vector<Option> options = {};
   v1::SchemaFormat format = v1::SCHEMA_FORMAT_UNSPECIFIED;
 };
 

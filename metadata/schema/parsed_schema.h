@@ -45,6 +45,8 @@ struct Column {
   std::string name;
   Kind kind = Kind::kMixed;
   bool nullable = false;
+  // In Protobuf, a second name that the encoder accepts.
+  std::string json_name = {};
 };
 
 // Converts the values of one type between their stored form and JSON.

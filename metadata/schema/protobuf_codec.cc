@@ -478,7 +478,8 @@ class ProtobufCodec final : public ValueCodec {
     std::vector<Column> columns(type_.field_count());
     for (int i = 0; i < type_.field_count(); ++i)
       columns[i] = {WithWrittenNames(type_.field(i)->name()),
-                    ProtobufColumnKind(*type_.field(i)), true};
+                    ProtobufColumnKind(*type_.field(i)), true,
+                    WithWrittenNames(type_.field(i)->json_name())};
     return columns;
   }
 

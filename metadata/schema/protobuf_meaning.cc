@@ -1,11 +1,13 @@
 #include "metadata/schema/protobuf_meaning.h"
 
 #include <google/protobuf/dynamic_message.h>
+#include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/io/tokenizer.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <google/protobuf/text_format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <optional>
@@ -15,11 +17,13 @@
 #include <utility>
 #include <vector>
 
+#include "absl/hash/hash.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "metadata/schema/protobuf_imports.h"
 #include "metadata/schema/protobuf_schema.h"
 
 namespace barnabas::schema {
@@ -31,7 +35,6 @@ constexpr std::string_view kOmittedOptions[] = {
     "declaration",
     "deprecated_legacy_json_field_conflicts",
     "lazy",
-    "message_set_wire_format",
     "php_generic_services",
     "unverified_lazy",
     "verification",
@@ -133,6 +136,20 @@ std::string FieldValue(const pb::Message& owner,
   return text;
 }
 
+// Removes a field, and returns its bytes with all maps in sorted order.
+std::string TakeEncoded(pb::Message& owner, const pb::FieldDescriptor* field) {
+  const std::unique_ptr<pb::Message> alone(owner.New());
+  owner.GetReflection()->SwapFields(&owner, alone.get(), {field});
+  std::string bytes;
+  {
+    pb::io::StringOutputStream output(&bytes);
+    pb::io::CodedOutputStream coded(&output);
+    coded.SetSerializationDeterministic(true);
+    alone->SerializePartialToCodedStream(&coded);
+  }
+  return bytes;
+}
+
 // Prints the parts of a descriptor in sorted order, and collects their options.
 class MeaningPrinter {
  public:
@@ -149,8 +166,13 @@ class MeaningPrinter {
       const std::string& name = field->name();
       if (name.ends_with("dependency")) continue;
       if (name == "options") {
-        if (path.has_value())
-          AddOptions(reflection.GetMessage(part, field), *path);
+        const pb::Message& options = reflection.GetMessage(part, field);
+        if (path.has_value()) AddOptions(options, *path);
+        // This option changes the encoding.
+        if (const auto* const own =
+                dynamic_cast<const pb::MessageOptions*>(&options);
+            own != nullptr && own->message_set_wire_format())
+          items.emplace_back("message set");
       } else if (name == "oneof_index") {
         items.push_back("oneof " +
                         dynamic_cast<const pb::DescriptorProto&>(*parent)
@@ -170,8 +192,11 @@ class MeaningPrinter {
     return absl::StrCat("{", absl::StrJoin(items, ","), "}");
   }
 
-  std::map<std::string, Meaning::Option> TakeOptions() {
-    return std::move(options_);
+  std::vector<Meaning::Option> Options() const {
+    std::vector<Meaning::Option> all;
+    all.reserve(options_.size());
+    for (const auto& [key, option] : options_) all.push_back(option);
+    return all;
   }
 
  private:
@@ -179,6 +204,7 @@ class MeaningPrinter {
                  const std::optional<std::string>& path,
                  std::vector<std::string>& items) {
     const pb::Reflection& reflection = *part.GetReflection();
+    std::set<int> numbers;
     for (int i = 0, declared = 0; i < reflection.FieldSize(part, field); ++i) {
       std::string& item = items.emplace_back(field->name());
       if (field->message_type() == nullptr) {
@@ -186,40 +212,39 @@ class MeaningPrinter {
         continue;
       }
       const pb::Message& each = reflection.GetRepeatedMessage(part, field, i);
-      // Records name a message by its index, and the first value of an enum is
-      // its default. No other order matters.
+      // Records name a message by its index. The first value of an enum is its
+      // default, and a number is printed with its first name. No other order
+      // matters.
       const auto* const type = dynamic_cast<const pb::DescriptorProto*>(&each);
       if (type != nullptr && !type->options().map_entry())
         absl::StrAppend(&item, declared++);
-      if (field->name() == "value" && i == 0) item += '0';
+      if (const auto* const value =
+              dynamic_cast<const pb::EnumValueDescriptorProto*>(&each))
+        absl::StrAppend(&item, i == 0, numbers.insert(value->number()).second);
       item += Print(each, &part, path);
     }
   }
 
   void AddOptions(const pb::Message& stored, const std::string& path) {
-    const std::unique_ptr<pb::Message> parsed(
+    std::unique_ptr<pb::Message> parsed(
         factory_.GetPrototype(OptionsTypeIn(pool_, stored))->New());
-    const pb::Message& options =
-        parsed->ParsePartialFromString(stored.SerializePartialAsString())
-            ? *parsed
-            : stored;
+    if (!parsed->ParsePartialFromString(stored.SerializePartialAsString())) {
+      parsed.reset(stored.New());
+      parsed->CopyFrom(stored);
+    }
+    pb::Message& options = *parsed;
     const pb::Reflection& reflection = *options.GetReflection();
     std::vector<const pb::FieldDescriptor*> fields;
     reflection.ListFields(options, &fields);
     for (const pb::FieldDescriptor* const field : fields) {
       if (field->name() == "uninterpreted_option" && !field->is_extension())
         continue;
-      Meaning::Option& option = options_[absl::StrCat(path, field->number())];
       // Confluent's own options describe values, and all clients keep them.
-      option.may_be_omitted =
+      Add(absl::StrCat(path, field->number()), TakeEncoded(options, field))
+          .may_be_omitted =
           field->is_extension()
               ? !field->full_name().starts_with("confluent.")
               : std::ranges::count(kOmittedOptions, field->name()) > 0;
-      if (!field->is_repeated()) option.value = FieldValue(options, field, -1);
-      for (int i = 0;
-           field->is_repeated() && i < reflection.FieldSize(options, field);
-           ++i)
-        absl::StrAppend(&option.value, FieldValue(options, field, i), ",");
     }
     const pb::UnknownFieldSet& unknown = reflection.GetUnknownFields(options);
     for (int i = 0; i < unknown.field_count(); ++i) {
@@ -239,18 +264,46 @@ class MeaningPrinter {
     }
   }
 
-  void AddUndefined(const std::string& key, const std::string& value) {
+  // A repeated option may arrive in several parts.
+  Meaning::Option& Add(const std::string& name, const std::string& value) {
+    const size_t key = absl::HashOf(name);
     Meaning::Option& option = options_[key];
-    option.value += value;
+    option.key = key;
+    option.value = absl::HashOf(option.value, value);
+    return option;
+  }
+
+  void AddUndefined(const std::string& name, const std::string& value) {
+    Meaning::Option& option = Add(name, value);
     option.may_be_omitted = option.undefined = true;
   }
 
   const pb::DescriptorPool& pool_;
   pb::DynamicMessageFactory factory_;
-  std::map<std::string, Meaning::Option> options_;
+  std::map<size_t, Meaning::Option> options_;
 };
 
-// The messages and enums of other files that a record of `file` can contain.
+// An Any can contain each message that `file` imports, also indirectly.
+std::vector<const pb::Descriptor*> ImportedMessages(
+    const pb::FileDescriptor& file) {
+  std::vector<const pb::FileDescriptor*> files = {&file};
+  std::vector<const pb::Descriptor*> messages;
+  for (size_t at = 0; at < files.size(); ++at) {
+    for (int i = 0; i < files[at]->dependency_count(); ++i) {
+      const pb::FileDescriptor* const each = files[at]->dependency(i);
+      // A file of libprotobuf is the same for all schemas.
+      if (std::ranges::count(files, each) > 0 ||
+          WellKnownFile(each->name()) != nullptr)
+        continue;
+      files.push_back(each);
+      std::ranges::copy(MessagesOf(*each), std::back_inserter(messages));
+    }
+  }
+  return messages;
+}
+
+// The messages, enums and extensions of other files that a record of `file` can
+// contain.
 std::set<std::string> PrintImportedTypes(const pb::FileDescriptor& file,
                                          MeaningPrinter& printer) {
   std::vector<const pb::Descriptor*> open = MessagesOf(file);
@@ -264,13 +317,24 @@ std::set<std::string> PrintImportedTypes(const pb::FileDescriptor& file,
                                 printer.Print(copy, nullptr, std::nullopt)));
     return true;
   };
-  for (size_t at = 0; at < open.size(); ++at) {
-    for (int i = 0; i < open[at]->field_count(); ++i) {
-      const pb::FieldDescriptor& field = *open[at]->field(i);
-      add(field.enum_type(), pb::EnumDescriptorProto());
-      if (add(field.message_type(), pb::DescriptorProto()))
-        open.push_back(field.message_type());
+  const auto add_message = [&](const pb::Descriptor* type) {
+    if (add(type, pb::DescriptorProto())) open.push_back(type);
+  };
+  // `open` grows during this loop.
+  for (size_t at = 0; at < open.size();) {
+    const pb::Descriptor& type = *open[at++];
+    std::vector<const pb::FieldDescriptor*> fields;
+    file.pool()->FindAllExtensions(&type, &fields);
+    for (const pb::FieldDescriptor* const extension : fields)
+      add(extension, pb::FieldDescriptorProto());
+    for (int i = 0; i < type.field_count(); ++i)
+      fields.push_back(type.field(i));
+    for (const pb::FieldDescriptor* const field : fields) {
+      add(field->enum_type(), pb::EnumDescriptorProto());
+      add_message(field->message_type());
     }
+    if (type.full_name() == "google.protobuf.Any")
+      std::ranges::for_each(ImportedMessages(file), add_message);
   }
   return printed;
 }
@@ -313,7 +377,7 @@ Meaning MeaningOf(const pb::FileDescriptor& file,
   parts.insert(printer.Print(copy, nullptr, ""));
   for (int i = 0; i < file.public_dependency_count(); ++i)
     parts.insert("public " + file.public_dependency(i)->name());
-  return {absl::StrJoin(parts, "\n"), printer.TakeOptions()};
+  return {absl::StrJoin(parts, "\n"), printer.Options()};
 }
 
 }  // namespace barnabas::schema

@@ -181,7 +181,7 @@ std::string ReplacementFor(const std::string& word,
   if (before[negative ? 1 : 2] != "=") return "";
   uint64_t number = 0;
   if (word[0] != '0' && std::ranges::all_of(word, absl::ascii_isdigit) &&
-      !absl::SimpleAtoi(word, &number))
+      (!absl::SimpleAtoi(word, &number) || (negative && number > 1ULL << 63)))
     return word + ".0";
   if (!negative || before[0] == "default") return "";
   return word == "inf" ? "1e999" : word == "nan" ? word : "";
@@ -256,14 +256,17 @@ absl::Status ProtoSource::ReadSource(const std::string& text) {
   std::string accepted;
   bool replaced = false;
   std::vector<std::string> before(3);
-  for (int braces = 0, angles = 0, count = 0; words.Next(); ++count) {
+  for (int braces = 0, angles = 0, brackets = 0, count = 0; words.Next();
+       ++count) {
     const pb::io::Tokenizer::Token& token = words.current();
     const std::string& word = token.text;
     if (count == 0 && word == "edition") return NoEditions();
     // The parser is recursive, and has no limit of its own.
     braces = std::max(0, braces + (word == "{") - (word == "}"));
     angles = std::max(0, angles + (word == "<") - (word == ">"));
-    if (std::max(braces, angles) > kSchemaLevelsMax) return NestedTooDeeply();
+    brackets = std::max(0, brackets + (word == "[") - (word == "]"));
+    if (std::max({braces, angles, brackets}) > kSchemaLevelsMax)
+      return NestedTooDeeply();
     const std::string replacement = ReplacementFor(word, before);
     replaced |= !replacement.empty();
     if (replacement == "nan") accepted[accepted.rfind('-')] = ' ';

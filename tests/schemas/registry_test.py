@@ -230,6 +230,7 @@ class RegistryTest(unittest.TestCase):
                 '/subjects': ['ruled'], '/subjects/ruled/versions': [1, 2],
                 '/subjects/ruled/versions/1': version(1, {}),
                 '/subjects/ruled/versions/2': version(2, {'owner': 'sales'}),
+                '/mode': {'mode': 'READONLY'},
                 '/mode/ruled': {'mode': 'READONLY'},
                 '/config/ruled': {
                     'compatibilityLevel': 'FULL', 'validateFields': False,
@@ -241,7 +242,7 @@ class RegistryTest(unittest.TestCase):
         for text in ('ruled:2: its "metadata" is not', 'READONLY is not',
                      '"defaultRuleSet" is not', 'imported 2 versions'):
             self.assertIn(text, done.stderr)
-        self.assertEqual(3, done.stderr.count('is not imported'), done.stderr)
+        self.assertEqual(4, done.stderr.count('is not imported'), done.stderr)
 
     def test_an_import_stops_at_a_full_registry_and_continues_later(self):
         Path('all.json').write_text(json.dumps([

@@ -147,6 +147,7 @@ TEST_F(ProtobufMeaningTest, TheEncodingOfAnOptionDoesNotCount) {
            {"(r.rule).min=1, debug_redact=true",
             "debug_redact=true, (.r.rule)={min:1}"},
            {"(r.rule).max=-inf", "(r.rule)={max:-inf}"},
+           {"(r.rule).max=-10000000000000000000", "(r.rule).max=-1e19"},
            {"(r.rule).max=inf", "(r.rule)={max:inf}"},
            {"(r.rule).max=100000000000000000000", "(r.rule).max=1e20"},
            {"(r.rule)={tags{key:'a'} tags{key:'b'}}",
@@ -194,13 +195,35 @@ TEST_F(ProtobufMeaningTest, OnlyOrdersThatRecordsDependOnCount) {
             std::nullopt);
 }
 
-TEST_F(ProtobufMeaningTest, AnImportedTypeIsAPartOfTheMeaning) {
-  const std::string text = File("message M { r.Rule rule=1; }");
-  const Meaning before = Parsed(text)->FindMeaning();
-  imports_[0].set_text(
-      absl::StrReplaceAll(imports_[0].text(), {{"double max", "float max"}}));
-  EXPECT_EQ(CountDifferences(before, Parsed(text)->FindMeaning()),
+TEST_F(ProtobufMeaningTest, WhatChangesTheDecodedValuesIsNeverIgnored) {
+  const std::string aliases = "enum E { option allow_alias=true; Z=0; ";
+  EXPECT_EQ(Differences(aliases + "A=1; B=1; }", aliases + "B=1; A=1; }"),
             std::nullopt);
+  const std::string open = "message M { extensions 4 to 9; ";
+  EXPECT_EQ(
+      Differences(open + "option message_set_wire_format=true; }", open + "}"),
+      std::nullopt);
+}
+
+TEST_F(ProtobufMeaningTest, AnImportedTypeCountsIfARecordCanContainIt) {
+  const Imports changed = OneImport(
+      "rules.proto",
+      absl::StrReplaceAll(imports_[0].text(), {{"double max", "float max"}}));
+  for (const auto& [body, contains] : {
+           std::pair("optional r.Rule rule=1;", true),
+           {"extensions 1; extend M { optional r.Rule rule=1; }", true},
+           {"optional google.protobuf.Any any=1;", true},
+           {"optional bool a=1 [(r.rule).min=1];", false},
+       }) {
+    const std::string text = absl::StrCat(
+        "import 'rules.proto'; import 'google/protobuf/any.proto'; message M {",
+        body, "}");
+    EXPECT_EQ(CountDifferences(
+                  ProtobufSchema::Parse(text, changed).value()->FindMeaning(),
+                  Parsed(text)->FindMeaning()),
+              contains ? std::nullopt : std::optional(0))
+        << body;
+  }
 }
 
 TEST_F(ProtobufMeaningTest, EveryFormOfARandomFileMeansTheSame) {

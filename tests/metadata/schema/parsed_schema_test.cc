@@ -80,8 +80,10 @@ TEST(ParsedSchemaTest, NestingIsLimitedBeforeAParserRecurses) {
               testing::ElementsAre("", "", HasSubstr("nested messages")));
   for (const int levels : {65, 40'000})
     EXPECT_THAT(errors(levels), testing::Each(HasSubstr("64 levels")));
-  EXPECT_THAT(ErrorOf(kProtobuf, "option (a) = {" + Repeated("b <", 100'000)),
-              HasSubstr("64 levels"));
+  for (const char* const opening : {"b <", "["})
+    EXPECT_THAT(
+        ErrorOf(kProtobuf, "option (a) = {" + Repeated(opening, 100'000)),
+        HasSubstr("64 levels"));
 }
 
 TEST(ParsedSchemaTest, WhatWouldMultiplyTheWorkIsRefused) {

@@ -109,13 +109,11 @@ class OtherRegistry {
                       "use the URL that your serializers have");
   }
 
-  absl::Status CopySettings(const std::string& subject,
-                            RegistryCopy& copy) const {
+  absl::Status CopySettings(const std::string& subject, RegistryCopy& copy) {
     ASSIGN_OR_RETURN(
         const Json config,
         Get(subject.empty() ? "/config" : "/config/" + Escaped(subject), true));
-    const std::string owner =
-        subject.empty() ? "the registry" : schema::Excerpt(subject);
+    ReportMode(subject, copy);
     for (auto each = config.begin(); config.is_object() && each != config.end();
          ++each) {
       // Schemas are always compared in a normal form.
@@ -123,7 +121,7 @@ class OtherRegistry {
           schema::IsUnset(*each))
         continue;
       copy.dropped.push_back(absl::StrCat(
-          owner, ": the setting \"", schema::Excerpt(each.key()),
+          OwnerName(subject), ": the setting \"", schema::Excerpt(each.key()),
           "\" is not imported, because Barnabas cannot enforce it"));
     }
     const std::string& name =
@@ -157,25 +155,29 @@ class OtherRegistry {
       if (item.is_object()) item["deleted"] = !live.contains(version);
       RETURN_IF_ERROR(AddToCopy(std::move(item), contracts_, copy, bytes_));
     }
-    ReportMode(subject, copy);
     return CopySettings(subject, copy);
   }
 
  private:
+  static std::string OwnerName(const std::string& subject) {
+    return subject.empty() ? "the registry" : schema::Excerpt(subject);
+  }
+
   // An import leaves the modes alone, because its own steps change them. Some
   // registries have no modes or hide them, so an error is only reported.
   void ReportMode(const std::string& subject, RegistryCopy& copy) {
     if (!has_modes_) return;
-    const absl::StatusOr<Json> own = Get("/mode/" + Escaped(subject), true);
+    const absl::StatusOr<Json> own =
+        Get(subject.empty() ? "/mode" : "/mode/" + Escaped(subject), true);
     has_modes_ = own.ok();
     if (!own.ok()) {
       copy.dropped.push_back(absl::StrCat(
-          "the modes of the subjects are unknown: ", own.status().message()));
+          "the modes of the source are unknown: ", own.status().message()));
     } else if (schema::StringOf(Member(*own, "mode")).starts_with("READONLY")) {
       copy.dropped.push_back(absl::StrCat(
-          schema::Excerpt(subject),
+          OwnerName(subject),
           ": the mode READONLY is not imported; set it afterwards with "
-          "barnabas schema set-mode SUBJECT readonly"));
+          "barnabas schema set-mode [SUBJECT] readonly"));
     }
   }
 
