@@ -114,8 +114,8 @@ class QueueOutagesTest(unittest.TestCase):
     def test_an_outage_of_the_registry_uses_no_delivery(self):
         self.create(1, '--deliveries 1')
         self.assertEqual(self.work(), [1])
-        pathlib.Path('number.avsc').write_text('"long"')
-        [version] = ask('schema register $N-value number.avsc')['results']
+        (pathlib.Path.home() / 'number.avsc').write_text('"long"')
+        [version] = ask('schema register $N-value ~/number.avsc')['results']
         frame = int(version['id']).to_bytes(5, 'big')
         # Only a controller can tell that the id of this key is a foreign one.
         produce(self.name, [{'key': frame + b'abc', 'value': frame + b'\4'}])

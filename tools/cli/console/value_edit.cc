@@ -138,14 +138,15 @@ std::string MergeItems(const std::string& name, const ItemForms& items,
   const bool hides_content = std::ranges::any_of(changed, [&](size_t from) {
     return items.stored[from] != items.before[from];
   });
-  auto next = changed.begin();
   for (size_t to = 0; to < items.after.size(); ++to) {
     if (const std::optional<size_t> from = pairs.origins()[to]) {
       joined += items.stored[*from];
-    } else if (in_place) {
-      joined +=
-          merge({items.stored[*next], items.before[*next], items.after[to]});
-      ++next;
+    } else if (in_place && std::ranges::binary_search(changed, to)) {
+      joined += merge({items.stored[to], items.before[to], items.after[to]});
+      if (hides_content && changed.size() > 1)
+        warnings->insert(absl::StrCat(
+            "The edited items of ", name,
+            " keep the unknown fields and union branches of their positions."));
     } else {
       joined += items.after[to];
       if (hides_content) warnings->insert(ReencodingWarning(name));

@@ -72,6 +72,7 @@ SchemaColumns::SchemaColumns(const schema::ValueCodec& codec,
         .keeps_spaces = column.kind == schema::Column::Kind::kText ||
                         column.kind == schema::Column::Kind::kMixed};
     similar_names_[FoldedName(column.name)].insert(column.name);
+    if (!column.json_name.empty()) json_names_[column.json_name] = column.name;
   }
   // Symbols, dates and bytes are text in JSON, but have no spaces.
   if (const auto* avro = dynamic_cast<const schema::AvroSchema*>(&codec)) {
@@ -99,6 +100,8 @@ absl::StatusOr<SchemaColumns::Field*> SchemaColumns::FindField(
     const std::string& name) {
   if (const auto exact = fields_.find(name); exact != fields_.end())
     return &exact->second;
+  if (const auto second = json_names_.find(name); second != json_names_.end())
+    return &fields_[second->second];
   const auto similar = similar_names_.find(FoldedName(name));
   if (similar == similar_names_.end()) return nullptr;
   const std::set<std::string>& names = similar->second;
@@ -153,7 +156,7 @@ absl::StatusOr<std::string> SchemaColumns::ConvertRow(std::string_view row) {
     absl::StrAppend(&typed, JsonQuoted(column.name), ":",
                     TypedCell(column, cell));
   }
-  // An unknown column is either refused, or has the json_name of a field.
+  // The codec refuses a row with an unknown column.
   if (!has_unknown_column && filled.size() < fields_.size()) {
     for (auto& [name, field] : fields_) {
       if (!filled.contains(&field))
@@ -171,7 +174,7 @@ absl::Status SchemaColumns::CheckDocument(std::string_view json) {
   return ForEachJsonItem(
       *object, [this](const std::string& name, std::string_view value) {
         if (value != "null") return absl::OkStatus();
-        // The name may be the json_name of a field, or belong to no field.
+        // The codec also explains a name that fits no single field.
         if (Field* const field = FindField(name).value_or(nullptr))
           WarnOfZero(*field, "where the input has null");
         return absl::OkStatus();

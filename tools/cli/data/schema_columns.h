@@ -51,6 +51,8 @@ class SchemaColumns {
 
   // By name.
   std::map<std::string, Field> fields_;
+  // The names of the fields, by their JSON names in Protobuf.
+  std::map<std::string, std::string> json_names_;
   // The names of the fields, by their letters and digits in lower case.
   std::map<std::string, std::set<std::string>> similar_names_;
 };

@@ -329,6 +329,10 @@ class EditTest(unittest.TestCase):
         edits = [*((f'"n":{number}', '"n":1', bytes([8, number]), b'\x08\1')
                    for number in (11, 13, 16)),
                  ('{"n":12},', '', part(0x1a, 12), b''),
+                 ('12},{"n":13', '13},{"n":2', part(0x1a, 12) + part(0x1a, 13),
+                  part(0x1a, 13) + sized(0x1a, b'\x08\2'), 'may lose'),
+                 ('12},{"n":13', '1},{"n":2', part(0x1a, 12) + part(0x1a, 13),
+                  part(0x1a, 1) + part(0x1a, 2), 'of their positions'),
                  ('"b":15,', '', b'\x20\x0e\x28\x0f', b'')]
         self.check_edits('proto', self.proto + b'\2\2' + message, edits)
         self.check_edits('proto', self.proto + b'\2\2' + message.replace(

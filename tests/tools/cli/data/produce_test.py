@@ -218,7 +218,8 @@ class SchemaTest(ProduceTest):
 
     READING = """syntax = "proto3"; enum Sky { CLEAR = 0; RAIN = 1; }
         message Reading { string station_name = 1; double celsius = 2;
-          sint64 n = 3; bool ok = 4; Sky sky = 5; optional int32 wind = 6;
+          sint64 n = 3; bool ok = 4 [json_name = "fine"]; Sky sky = 5;
+          optional int32 wind = 6;
           repeated int32 all = 7; }"""
     HEADER = 'station_name,celsius,n,ok,sky,wind,all\n'
 
@@ -245,6 +246,7 @@ class SchemaTest(ProduceTest):
                 (self.HEADER + 'a,,,,,,\n,, ,,,,[]\n', '-f csv'),
                 (self.HEADER + 'a,,,,,,\n', '-f csv --typed'),
                 ('station_name,wind\na,1\nb,2\n', '-f csv'),
+                ('station_name,fine\na,\n', '-f csv'),
                 ('{"celsius":null,"n":null,"ok":null,"sky":null,"wind":null}',
                  '')):
             self.assertCountEqual(
