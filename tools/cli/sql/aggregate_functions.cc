@@ -3,14 +3,17 @@
 #include <sqlite3.h>
 
 #include <algorithm>
+#include <bit>
 #include <cmath>
 #include <cstdint>
+#include <iterator>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/container/btree_set.h"
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
 #include "tools/cli/output/units.h"
@@ -42,11 +45,17 @@ class SumAggregate {
       if (!has_fractions_) return sqlite3_result_int64(context, whole_);
     }
     auto& checks = *static_cast<ValueChecks*>(sqlite3_user_data(context));
-    if (checks.decimals().are_added() && !has_doubles_) {
+    const DecimalChecks& decimals = checks.decimals();
+    if (decimals.are_added() && !has_doubles_) {
       if (exact_.has_value() && exact_->FitsDouble())
         return sqlite3_result_double(context, exact_->ToDouble());
-      if (scale_ <= checks.decimals().scale_max())
+      if (scale_ <= decimals.scale_max() || decimals.are_mixed())
         checks.Warn(absl::StrCat("a sum of decimals", kBeyondFifteenDigits));
+    } else if (decimals.are_mixed()) {
+      checks.Warn(
+          "a sum of decimals and floating-point numbers can round; "
+          "round(X, 2) makes a number exact, and CAST(COLUMN AS REAL) accepts "
+          "the rounding");
     }
     sqlite3_result_double(context,
                           std::isfinite(error_) ? real_ + error_ : real_);
@@ -118,14 +127,14 @@ class SumAggregate {
   bool has_doubles_ = false;
 };
 
-// Appends a value to the numbers of a statistic. It returns false for NULL, and
-// after it has failed the call.
-bool TryAppendNumber(sqlite3_context* context, sqlite3_value* value,
-                     std::vector<double>& numbers) {
+// Returns the next number of a statistic that holds `count` numbers. It returns
+// nothing for NULL, and after it has failed the call.
+std::optional<double> TryReadNumber(sqlite3_context* context,
+                                    sqlite3_value* value, size_t count) {
   // A vector is copied as it grows, and stddev() may need three more numbers.
   constexpr int64_t kBytesOfValue = 5 * sizeof(double);
   const int type = sqlite3_value_numeric_type(value);
-  if (type == SQLITE_NULL) return false;
+  if (type == SQLITE_NULL) return std::nullopt;
   if (type != SQLITE_INTEGER && type != SQLITE_FLOAT) {
     sqlite3_result_error(
         context,
@@ -136,9 +145,9 @@ bool TryAppendNumber(sqlite3_context* context, sqlite3_value* value,
                      "unixepoch(COLUMN) converts a time")
             .c_str(),
         -1);
-    return false;
+    return std::nullopt;
   }
-  if (numbers.size() >= kAggregatedValuesMax) {
+  if (count >= kAggregatedValuesMax) {
     sqlite3_result_error(
         context,
         absl::StrCat("median(), quantile_cont() and stddev() take at most ",
@@ -146,13 +155,12 @@ bool TryAppendNumber(sqlite3_context* context, sqlite3_value* value,
                      " values; use smaller groups")
             .c_str(),
         -1);
-    return false;
+    return std::nullopt;
   }
-  if (numbers.size() == numbers.capacity() &&
-      !HasRoomFor(context, kBytesOfValue * std::ssize(numbers)))
-    return false;
-  numbers.push_back(sqlite3_value_double(value));
-  return true;
+  if (std::has_single_bit(count) &&
+      !HasRoomFor(context, kBytesOfValue * static_cast<int64_t>(count)))
+    return std::nullopt;
+  return sqlite3_value_double(value);
 }
 
 class QuantileAggregate {
@@ -172,29 +180,27 @@ class QuantileAggregate {
           "quantile_cont(COLUMN, 0.95)",
           -1);
     fraction_ = fraction;
-    TryAppendNumber(context, arguments[0], numbers_);
+    if (const auto number = TryReadNumber(context, arguments[0], size()))
+      SideOf(*number).insert(*number);
   }
 
   void Remove(sqlite3_context*, SqlArguments arguments) {
     if (sqlite3_value_numeric_type(arguments[0]) == SQLITE_NULL) return;
-    Sort();
-    const auto after =
-        std::ranges::upper_bound(numbers_, sqlite3_value_double(arguments[0]));
+    const double number = sqlite3_value_double(arguments[0]);
     // SQLite may compute the argument again, and random() then differs.
-    if (after != numbers_.begin()) numbers_.erase(after - 1);
-    sorted_ = numbers_.size();
+    Numbers& side = SideOf(number);
+    if (const auto found = side.lower_bound(number); found != side.end())
+      side.erase(found);
   }
 
   void SetResult(sqlite3_context* context) {
-    if (numbers_.empty()) return sqlite3_result_null(context);
-    Sort();
+    if (size() == 0) return sqlite3_result_null(context);
     // As in DuckDB, a negative fraction counts from the largest number.
     const auto at = [&](double rank) {
       const auto index = static_cast<size_t>(rank);
-      return numbers_[*fraction_ < 0 ? numbers_.size() - 1 - index : index];
+      return NumberAt(*fraction_ < 0 ? size() - 1 - index : index);
     };
-    const double rank =
-        std::abs(*fraction_) * static_cast<double>(numbers_.size() - 1);
+    const double rank = std::abs(*fraction_) * static_cast<double>(size() - 1);
     const double low = at(rank);
     const double high = at(std::ceil(rank));
     const double part = rank - std::floor(rank);
@@ -203,23 +209,28 @@ class QuantileAggregate {
   }
 
  private:
-  void Sort() {
-    const auto added =
-        numbers_.begin() + std::exchange(sorted_, numbers_.size());
-    // A window usually grows by one number, which is faster to insert.
-    if (numbers_.end() - added == 1) {
-      std::rotate(std::upper_bound(numbers_.begin(), added, *added), added,
-                  numbers_.end());
-      return;
-    }
-    std::sort(added, numbers_.end());
-    std::inplace_merge(numbers_.begin(), added, numbers_.end());
+  using Numbers = absl::btree_multiset<double>;
+
+  size_t size() const { return lower_.size() + upper_.size(); }
+
+  Numbers& SideOf(double number) {
+    return !lower_.empty() && number <= *lower_.rbegin() ? lower_ : upper_;
+  }
+
+  // The next row of a window needs nearly the same index, so few numbers move.
+  double NumberAt(size_t index) {
+    while (lower_.size() < index)
+      lower_.insert(lower_.end(), upper_.extract(upper_.begin()).value());
+    while (lower_.size() > index)
+      upper_.insert(upper_.begin(),
+                    lower_.extract(std::prev(lower_.end())).value());
+    return *upper_.begin();
   }
 
   std::optional<double> fraction_;
-  std::vector<double> numbers_;
-  // The numbers before this index are in order.
-  size_t sorted_ = 0;
+  // No lower number is greater than an upper one.
+  Numbers lower_;
+  Numbers upper_;
 };
 
 // The standard deviation of a sample. Subtracting a large number that leaves a
@@ -228,8 +239,8 @@ class QuantileAggregate {
 class DeviationAggregate {
  public:
   void Add(sqlite3_context* context, SqlArguments arguments) {
-    if (TryAppendNumber(context, arguments[0], newer_))
-      of_newer_ = of_newer_.With({1, newer_.back(), 0});
+    if (const auto number = TryReadNumber(context, arguments[0], newer_.size()))
+      of_newer_ = of_newer_.With({1, newer_.emplace_back(*number), 0});
   }
 
   void Remove(sqlite3_context*, SqlArguments arguments) {

@@ -30,7 +30,19 @@ const char* ExactWayFor(const std::string& operation) {
 }  // namespace
 
 DecimalChecks::Source* DecimalChecks::Field(std::string_view name) {
-  return &sources_[{Kind::kField, absl::AsciiStrToLower(AsAbsl(name))}];
+  const std::string lower = absl::AsciiStrToLower(AsAbsl(name));
+  Source& field = sources_[{Kind::kField, lower}];
+  field.content = &sources_[{Kind::kContent, lower}];
+  field.content->is_content = true;
+  return &field;
+}
+
+DecimalChecks::Sources DecimalChecks::ContentOf(const Sources& sources) {
+  Sources contents;
+  for (const Source* const source : sources) {
+    if (source->content != nullptr) contents.insert(source->content);
+  }
+  return contents;
 }
 
 DecimalChecks::Source* DecimalChecks::Column(const std::string& table,
@@ -44,10 +56,12 @@ DecimalChecks::Source* DecimalChecks::Function(const std::string& name) {
   return source;
 }
 
-void DecimalChecks::Add(const Sources& sources) {
+void DecimalChecks::Add(const Sources& sources, bool mixed) {
   for (Source* const source : sources) {
     source->is_added = true;
+    source->is_mixed |= mixed;
     are_added_ |= source->is_decimal;
+    are_mixed_ |= source->is_decimal && mixed;
   }
 }
 
@@ -70,6 +84,7 @@ void DecimalChecks::MarkAsDecimal(Source* source) {
     pending.pop_back();
     if (std::exchange(next.is_decimal, true)) continue;
     are_added_ |= next.is_added;
+    are_mixed_ |= next.is_mixed;
     pending.insert(pending.end(), next.copies.begin(), next.copies.end());
   }
 }
@@ -79,22 +94,39 @@ void DecimalChecks::AddSchema(const schema::ValueCodec* codec,
   if (!codecs_.insert({codec, root}).second) return;
   const auto* const avro = dynamic_cast<const schema::AvroSchema*>(codec);
   if (avro == nullptr) return;
-  // Only a record can contain itself.
-  std::set<const schema::AvroType*> records;
-  std::vector<std::pair<const schema::AvroType*, std::string_view>> pending = {
-      {&avro->root(), root}};
+  struct Place {
+    const schema::AvroType* type;
+    // The innermost field, and the type that directly contains this one.
+    std::string_view name;
+    const schema::AvroType* owner;
+  };
+  std::map<const schema::AvroType*, std::vector<Place>> places;
+  std::vector<const schema::AvroType*> with_decimals;
+  std::vector<Place> pending = {{&avro->root(), root, nullptr}};
   while (!pending.empty()) {
-    const auto [type, name] = pending.back();
+    const auto [type, name, owner] = pending.back();
     pending.pop_back();
     if (type->precision > 0) {
       MarkAsDecimal(Field(name));
+      if (name == "_value") MarkAsDecimal(ItemsOfValue());
       NoteScale(type->scale);
+      with_decimals.push_back(type);
     }
+    places[type].push_back({type, name, owner});
+    // A record can contain itself.
+    if (places[type].size() > 1) continue;
     for (const schema::AvroType* const item : type->items)
-      pending.emplace_back(item, name);
-    if (type->fields.empty() || !records.insert(type).second) continue;
+      pending.push_back({item, name, type});
     for (const auto& field : type->fields)
-      pending.emplace_back(field.type, field.name);
+      pending.push_back({field.type, field.name, type});
+  }
+  while (!with_decimals.empty()) {
+    const schema::AvroType* const type = with_decimals.back();
+    with_decimals.pop_back();
+    for (const Place& place : std::exchange(places[type], {})) {
+      MarkAsDecimal(Field(place.name)->content);
+      with_decimals.push_back(place.owner);
+    }
   }
 }
 
@@ -119,7 +151,7 @@ void DecimalChecks::Clear() {
   });
   for (auto& [key, source] : sources_) source = {.is_decimal = true};
   codecs_.clear();
-  are_added_ = false;
+  are_added_ = are_mixed_ = false;
   if (sources_.empty()) scale_max_ = 0;
 }
 

@@ -34,6 +34,11 @@ class DecimalChecks {
   struct Source {
     bool is_decimal = false;
     bool is_added = false;
+    // Whether a sum gets other values in its place in some rows.
+    bool is_mixed = false;
+    // For a field, the source of all values within it, at any level.
+    Source* content = nullptr;
+    bool is_content = false;
     // The operators and functions that compute with it in floating point.
     std::set<std::string> roundings = {};
     // The columns into which a statement stores it.
@@ -44,6 +49,11 @@ class DecimalChecks {
   // These sources are valid until Clear. A field may be at any level of a
   // value, and includes the items of its lists and maps.
   Source* Field(std::string_view name);
+  // The items of a record's value that is a map. They are the topic's columns.
+  Source* ItemsOfValue() { return &sources_[{Kind::kContent, ""}]; }
+  // The sources of values that a statement takes from within these sources
+  // without naming them.
+  static Sources ContentOf(const Sources& sources);
   Source* Column(const std::string& table, const std::string& name);
   // CREATE TABLE AS fills this column. The syntax tree lacks its table.
   Source* CreatedColumn(const std::string& name) { return Column("", name); }
@@ -51,7 +61,7 @@ class DecimalChecks {
   Source* Function(const std::string& name);
 
   // These functions record what a statement does, before it runs.
-  void Add(const Sources& sources);
+  void Add(const Sources& sources, bool mixed = false);
   void Round(const Sources& sources, const std::string& operation);
   void Store(const Sources& sources, Source* column);
 
@@ -64,6 +74,8 @@ class DecimalChecks {
   // Whether sum() or total() gets decimals. SQLite does not tell a function
   // which of its calls is running, so this applies to all of them.
   bool are_added() const { return are_added_; }
+  // Whether such a sum may also get numbers that are no decimals.
+  bool are_mixed() const { return are_mixed_; }
   // A number with more digits after the point is not one of the decimals.
   int scale_max() const { return scale_max_; }
 
@@ -73,13 +85,14 @@ class DecimalChecks {
   void Clear();
 
  private:
-  enum class Kind { kField, kFunction, kColumn };
+  enum class Kind { kField, kContent, kFunction, kColumn };
 
   void MarkAsDecimal(Source* source);
 
   std::map<std::pair<Kind, std::string>, Source> sources_;
   std::set<std::pair<const schema::ValueCodec*, std::string_view>> codecs_;
   bool are_added_ = false;
+  bool are_mixed_ = false;
   int scale_max_ = 0;
 };
 

@@ -112,8 +112,12 @@ void ConnectDecimalFunction(sqlite3_context* context, int count,
                             sqlite3_value** arguments) {
   auto& checks = *static_cast<ValueChecks*>(sqlite3_user_data(context));
   const SqlValue value = SqlValue::Of(arguments[0]);
+  if (value.is_null()) return;
   // With decimal.format=NUMERIC, Connect writes a number.
-  if (value.is_null() || value.is_number()) return value.SetResult(context);
+  if (value.is_number())
+    return ReturnExact(context, "connect_decimal()", ExactNumber::Of(value),
+                       value.type == SqlValue::Type::kInteger,
+                       sqlite3_value_double(arguments[0]));
   std::optional<ConnectDecimal> decimal = ReadConnectDecimal(value);
   if (decimal.has_value() && decimal->scale.empty()) {
     if (count < 2 || sqlite3_value_numeric_type(arguments[1]) != SQLITE_INTEGER)

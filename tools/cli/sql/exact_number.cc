@@ -61,15 +61,21 @@ std::optional<ExactNumber> ExactNumber::Parse(std::string_view text) {
 std::optional<ExactNumber> ExactNumber::Of(const SqlValue& value) {
   if (value.type == SqlValue::Type::kInteger) return ExactNumber(value.integer);
   if (value.type != SqlValue::Type::kReal) return Parse(value.bytes);
-  // When SQLite reads a number, it may miss the nearest double by one.
+  // When SQLite reads a number that lies nearly halfway between two doubles, it
+  // may choose the wrong one.
   for (const double toward : {value.real, -HUGE_VAL, HUGE_VAL}) {
+    const double near = std::nextafter(value.real, toward);
     std::array<char, 32> text;
-    const char* const end = std::to_chars(text.begin(), text.end(),
-                                          std::nextafter(value.real, toward),
+    const char* const end = std::to_chars(text.begin(), text.end(), near,
                                           std::chars_format::scientific)
                                 .ptr;
     const auto shortest = Parse(std::string_view(text.data(), end));
-    if (shortest.has_value() && IsBelow(shortest->units_, kDoubleUnitsEnd))
+    if (!shortest.has_value() || !IsBelow(shortest->units_, kDoubleUnitsEnd))
+      continue;
+    if (near == value.real) return shortest;
+    long double written = 0;
+    std::from_chars(text.data(), end, written);
+    if (std::abs(written - value.real) < 0.52L * std::abs(near - value.real))
       return shortest;
   }
   return std::nullopt;

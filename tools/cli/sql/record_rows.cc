@@ -145,7 +145,9 @@ absl::Status RecordRows::DecodeValue() {
     json_.clear();
     if (opened.codec != nullptr)
       return opened.codec->Decode(opened.payload, &json_);
-    if (!opened.payload.starts_with('{')) return absl::OkStatus();
+    const size_t first = opened.payload.find_first_not_of(" \t\r\n");
+    if (first == std::string_view::npos || opened.payload[first] != '{')
+      return absl::OkStatus();
   }
   if (opened.codec != nullptr &&
       opened.schema->version.schema().type() != v1::SCHEMA_TYPE_JSON) {

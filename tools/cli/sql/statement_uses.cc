@@ -325,7 +325,7 @@ class UseFinder {
                  .decimals = {decimals_.Field(column)}};
         // The values of a topic may be maps of decimals.
         if (i >= kFirstFieldColumn)
-          value.decimals.insert(decimals_.Field("_value"));
+          value.decimals.insert(decimals_.ItemsOfValue());
       }
       value.affinity = AffinityOfType(rows[i][2]);
       if ((*value.origins.begin())->source() == ValueWatch::Source::kRealColumn)
@@ -395,11 +395,14 @@ class UseFinder {
       Columns added = nested ? From(nested->items, scope) : Table(table, scope);
       for (Column& right : added) {
         right.value.indirect |= nested != nullptr;
-        if (table.Find(kList) && IsOneOf(right.name, "value atom"))
+        if (table.Find(kList) && IsOneOf(right.name, "value atom")) {
           AddFieldsIn(
               *table.Find(kList),
               columns.empty() && scope.outer ? scope.outer->columns : columns,
               right.value.decimals);
+          right.value.decimals.merge(
+              DecimalChecks::ContentOf(right.value.decimals));
+        }
         const auto& names = table.Clause(kNames);
         if (table.Find(kNatural)
                 ? right.hidden

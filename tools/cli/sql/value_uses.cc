@@ -367,16 +367,29 @@ DecimalChecks::Sources ValueUses::FollowDecimals(
   DecimalChecks::Sources sources = arguments[0].decimals;
   if (is("decimal_add decimal_sub decimal_mul connect_decimal"))
     return {decimals.Function(name)};
-  if (is("sum total")) decimals.Add(sources);
+  // A whole number, as in coalesce(price, 0), is a decimal too.
+  const auto may_be_fraction = [](const ValueWatch* watch) {
+    return !IsLiteral(watch) || !watch->HasSeen(ValueWatch::kInteger);
+  };
+  if (is("sum total"))
+    decimals.Add(sources, std::ranges::count_if(arguments[0].origins,
+                                                may_be_fraction) > 1);
   if (is("sum total abs round floor ceil ceiling trunc number decode json "
          "json_group_array trim") ||
       (is("-") && arguments.size() == 1))
     return sources;
-  if (is("json_array json_object json_group_object")) return all.decimals;
+  if (is("json_array json_object json_group_object json_insert json_set "
+         "json_replace json_remove json_patch"))
+    return all.decimals;
   if (is("-> ->> json_extract field")) {
-    for (const ValueWatch* const path : arguments.back().origins) {
-      if (IsLiteral(path)) sources.merge(FieldsIn(path->name()));
+    const Watches& paths = arguments.back().origins;
+    if (!std::ranges::all_of(paths, IsLiteral)) {
+      sources.merge(DecimalChecks::ContentOf(sources));
+      return sources;
     }
+    std::erase_if(sources, [](auto* source) { return source->is_content; });
+    for (const ValueWatch* const path : paths)
+      sources.merge(FieldsIn(path->name()));
     return sources;
   }
   if (is("+ - * / %")) decimals.Round(all.decimals, name);

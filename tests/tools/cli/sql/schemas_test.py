@@ -105,6 +105,10 @@ class SchemasTest(dev_cluster.ClusterTest):
                 "sum(after ->> '$.parts[0]') FROM ledger",
                 "sum(field(_value, 'amount')) FROM ledger",
                 "sum(value) FROM ledger, json_each(after, '$.parts')",
+                "sum(atom) FROM ledger, json_tree(after) WHERE key = 'cost'",
+                "sum(value) FROM ledger, json_each(after) WHERE key = 'cost'",
+                "sum(after ->> ('$.' || 'cost')) FROM ledger",
+                "sum(json_set('{}', '$.a', amount) ->> 'a') FROM ledger",
                 'sum(x) FROM (SELECT sum(coalesce(amount, 0)) x FROM ledger '
                 'GROUP BY id)',
                 'sum(b.amount) FROM ledger a JOIN ledger b USING(id)',
@@ -133,6 +137,10 @@ class SchemasTest(dev_cluster.ClusterTest):
                 "abs(after ->> 'cost') * 3": 'decimal_mul',
                 'median(amount)': 'whole cents',
                 'sum(iif(id = 0, amount, 1e14))': 'DuckDB',
+                'sum(iif(id = 0, amount, 1.0 / 3))': 'round(X, 2)',
+                'sum(iif(id = 0, amount, iif(id = 1, 1e13, 0.001)))': 'DuckDB',
+                'decimal_add(90000000000000.01, 0)': 'DuckDB',
+                'sum(connect_decimal(iif(id, 9e13, 0.02)))': 'DuckDB',
                 'decimal_mul(amount, 9999999999999999)': 'DuckDB'}.items():
             self.assertIn(way, select(f'{each} FROM ledger')[1], each)
 
@@ -191,7 +199,7 @@ class SchemasTest(dev_cluster.ClusterTest):
         fill('plain', {'type': 'string'}, '"a"')
         frame = bytes.fromhex(select('hex(_value) FROM plain')[0])
         produce('plain', [{'value': each} for each in (
-            frame[:-1], (901).to_bytes(5) + b'\2', '{"a": 1', 'text', None)])
+            frame[:-1], (901).to_bytes(5) + b'\2', ' {"a": 1', 'text', None)])
         self.assertEqual('0\n1\n1\n1\n0\n0',
                          select('_error NOT NULL FROM plain')[0])
 
