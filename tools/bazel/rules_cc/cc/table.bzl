@@ -429,6 +429,7 @@ TEST_PROGRAMS = {
         "tests/broker/archive:archive_test",
         "tests/broker/authentication:authentication_test",
         "tests/broker/cluster:cluster_test",
+        "tests/broker/registry:registry_test",
         "tests/broker/requests:requests_test",
         "tests/broker/routing:routing_test",
         "tests/broker/service:service_test",
