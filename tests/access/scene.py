@@ -218,7 +218,7 @@ class Scene:
     def end_transactions(self):
         """Also waits for their markers, which change the state."""
         self.cluster.eventually('AbortTransaction', transactional_id=self.id)
-        wait_for('the end of transactions', lambda: not self.admin.call(
+        wait_for('the end of transactions', lambda: not self.cluster.eventually(
             'ListTransactions', unfinished_only=True).transactions)
 
     def reset_group(self):
