@@ -351,6 +351,7 @@ def capacity(chosen):
             stack.enter_context(
                 dev_cluster.temporary('--brokers 3 --controllers 3'))
             environments.append(dict(os.environ))
+            run('barnabas config set cluster schema.registry.bytes=128MiB')
             with concurrent.futures.ThreadPoolExecutor(16) as pool:
                 list(pool.map(
                     functools.partial(register_versions, own_registry()),
