@@ -252,7 +252,7 @@ void ProtoSource::AddError(const std::string&, const std::string& element,
 absl::Status ProtoSource::ReadSource(const std::string& text) {
   pb::io::ArrayInputStream counted(text.data(), static_cast<int>(text.size()));
   pb::io::Tokenizer words(&counted, this);
-  // The same tokens in the same places, with replacements.
+  // This text has all tokens in their places, but with the replacements.
   std::string accepted;
   bool replaced = false;
   std::vector<std::string> before(3);
