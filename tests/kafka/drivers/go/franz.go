@@ -65,6 +65,9 @@ func franzClient(o options, settings ...kgo.Opt) *kgo.Client {
 		settings = append(settings, kgo.RequestTimeoutOverhead(half),
 			kgo.ProduceRequestTimeout(half), kgo.FetchMaxWait(half),
 			kgo.DialTimeout(2*half))
+		// Tests of faults may kill a broker before its first answer. By default,
+		// the client takes that for a missing login, and reports an error.
+		settings = append(settings, kgo.AlwaysRetryEOF())
 	}
 	client, err := kgo.NewClient(settings...)
 	check(err)
