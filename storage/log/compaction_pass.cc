@@ -65,22 +65,36 @@ absl::Status CompactionPass::RunOnce() {
   return absl::OkStatus();
 }
 
-absl::Status CompactionPass::Begin() {
-  // Recovery checks only the last entries of the indexes below the point.
-  for (const std::string_view suffix : {kOffsetIndexSuffix, kTimeIndexSuffix}) {
+absl::Status CompactionPass::SyncSealedSegment() {
+  for (const std::string_view suffix :
+       {kLogSuffix, kOffsetIndexSuffix, kTimeIndexSuffix}) {
     const std::string path =
         JoinPath(work_.directory, FileName(work_.synced_base, suffix));
-    if (work_.synced_base >= work_.point.segment_base ||
-        !work_.files->Exists(path)) {
-      continue;
-    }
-    ASSIGN_OR_RETURN(const std::unique_ptr<env::File> index,
+    // Retention may have deleted the segment.
+    if (!work_.files->Exists(path)) continue;
+    ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
                      work_.files->Open(path, env::OpenMode::kReadWrite));
-    RETURN_IF_ERROR(index->Sync());
+    failed_sync_ = file->Sync();
+    RETURN_IF_ERROR(failed_sync_);
   }
+  return absl::OkStatus();
+}
+
+absl::Status CompactionPass::SyncNames() {
+  absl::Status synced = work_.files->SyncDirectory(work_.directory);
+  // Without a free descriptor, no sync was attempted.
+  if (CodeOf(synced) != ErrorCode::kLimitExceeded) failed_sync_ = synced;
+  return synced;
+}
+
+absl::Status CompactionPass::Begin() {
+  // Below the point, recovery trusts the size of a segment, and checks only the
+  // last entries of its indexes.
+  if (work_.synced_base < work_.point.segment_base)
+    RETURN_IF_ERROR(SyncSealedSegment());
   // The point refers to the file after the range, which must therefore be
   // durable.
-  RETURN_IF_ERROR(work_.files->SyncDirectory(work_.directory));
+  RETURN_IF_ERROR(SyncNames());
   ASSIGN_OR_RETURN(bool taken, work_.marks->Raise(work_.era, work_.point));
   if (taken && repairs()) {
     for (size_t i = 0; i < segments().size(); ++i)
@@ -281,7 +295,7 @@ absl::Status CompactionPass::FinishGroup() {
   for (const std::shared_ptr<env::File>& file : written) {
     RETURN_IF_ERROR(file->Sync());
   }
-  RETURN_IF_ERROR(work_.files->SyncDirectory(work_.directory));
+  RETURN_IF_ERROR(SyncNames());
   if (filter_.tombstone_floor() > tombstone_floor_) {
     RETURN_IF_ERROR(RecordTombstoneFloor(filter_.tombstone_floor()));
   }
@@ -344,7 +358,7 @@ void CompactionPass::Abandon() {
 }
 
 absl::Status CompactionPass::Settle() {
-  RETURN_IF_ERROR(work_.files->SyncDirectory(work_.directory));
+  RETURN_IF_ERROR(SyncNames());
   return NextGroup();
 }
 

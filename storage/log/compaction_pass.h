@@ -60,7 +60,7 @@ class CompactionPass : public CompactionJob {
     // A durable point above the segments.
     DurablePoint point;
     // The base of the segment that contains the log's own durable point. If it
-    // is below `point`, the indexes of that segment may not be synced yet.
+    // is below `point`, the sealing of that segment may not be durable yet.
     Offset synced_base;
     // That of the log.
     Offset tombstone_floor;
@@ -81,6 +81,8 @@ class CompactionPass : public CompactionJob {
   int64_t era() const { return work_.era; }
   bool over() const { return state_ == State::kOver; }
   bool awaits_swap() const { return state_ == State::kSwap; }
+  // The error of a sync of the log's own files or names. It ends the log (S6).
+  const absl::Status& failed_sync() const { return failed_sync_; }
 
   // That of the log when the segments of the written group replace the old
   // ones. It is on disk.
@@ -104,6 +106,8 @@ class CompactionPass : public CompactionJob {
   enum class State { kBegin, kReadKeys, kRewrite, kSwap, kSettle, kOver };
 
   absl::Status RunOnce();
+  absl::Status SyncSealedSegment();
+  absl::Status SyncNames();
   absl::Status Begin();
   absl::Status ScanNextPart();
   absl::Status RewriteNextPart();
@@ -144,6 +148,7 @@ class CompactionPass : public CompactionJob {
   SegmentList replaced_;
   CompactionReport report_;
   int64_t run_bytes_ = 0;
+  absl::Status failed_sync_;
 };
 
 }  // namespace barnabas::log

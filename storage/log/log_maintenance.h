@@ -14,8 +14,9 @@
 //
 // Errors: CORRUPT_RECORD with file and position, and DISK_FULL (a pass needs
 // space for one segment), leave the log unchanged. STORAGE_ERROR if files could
-// not be renamed; the log has then failed. OVERLOADED if the log was truncated
-// meanwhile, or if new settings keep more records: start again.
+// not be renamed, or those of the log could not be synced; the log has then
+// failed. OVERLOADED if the log was truncated meanwhile, or if new settings
+// keep more records: start again.
 //
 // Offsets never change (P14). Readers continue with the files that they have
 // open. After a crash at any moment, either the old segments or the new one

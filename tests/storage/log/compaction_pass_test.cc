@@ -272,6 +272,32 @@ TEST_F(CompactionPassTest, AFullDiskStopsItAndTheLogIsUnchanged) {
   ASSERT_OK(CompactAll(log_.get()));
 }
 
+// S6: the first segment is sealed after its last flush, so the pass syncs it.
+TEST_F(CompactionPassTest, AFailedSyncOfTheLogsOwnFilesIsNotRetried) {
+  using support::FileAction;
+  const support::FaultPlan::Rule kFaults[] = {
+      {FileAction::kSync, "0.log"},
+      {FileAction::kSync, "0.index"},
+      {FileAction::kSync, "0.timeindex"},
+      {FileAction::kSyncDirectory, "log"}};
+  for (const support::FaultPlan::Rule& fault : kFaults) {
+    SCOPED_TRACE(fault.path_part);
+    log_.reset();
+    for (const std::string& name : Files())
+      ASSERT_OK(files_.RemoveFile("log/" + name));
+    Reopen();
+    Put("k", "1");
+    Put("k", "2");
+    ASSERT_OK(Flush(log_.get()));
+    ASSERT_OK(log_->cleaning().RollActive(RollWhen::kAlways));
+    files_.plan()->Fail(fault);
+    EXPECT_THAT(Compact(log_.get()), HasErrorCode(ErrorCode::kStorageError));
+    EXPECT_TRUE(log_->facts().failed);
+    EXPECT_THAT(Compact(log_.get()), HasErrorCode(ErrorCode::kStorageError));
+    files_.plan()->Clear();
+  }
+}
+
 TEST_F(CompactionPassTest, TheLogRemembersWhichTombstonesItMayLack) {
   Put("a", "1");
   Remove("a");
