@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "broker/partition/batch_verification.h"
@@ -14,6 +15,7 @@
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
+#include "storage/record/batch_reader.h"
 #include "storage/remote/remote_reader.h"
 
 namespace barnabas::broker {
@@ -38,6 +40,51 @@ absl::Status NotReadable(Offset offset) {
 bool HasRecordsForQueue(const record::BatchHeader& header) {
   return !header.IsControl() && header.record_count > 0;
 }
+
+// The offsets at which a stored batch has a record for a queue. The gaps that
+// compaction leaves must not be leased: some clients never acknowledge them.
+class OffsetsWithRecords {
+ public:
+  // `bytes` begin with the batch.
+  OffsetsWithRecords(const record::BatchHeader& header, std::string_view bytes)
+      : batch_{header.base_offset, header.NextOffset()} {
+    if (!HasRecordsForQueue(header)) {
+      listed_.emplace();
+    } else if (header.record_count < Distance(batch_.begin, batch_.end)) {
+      // A malformed batch goes out as a whole, and the client reports it.
+      if (auto read = List(header, bytes.substr(0, header.SizeBytes()));
+          read.ok())
+        listed_ = *std::move(read);
+    }
+  }
+
+  // Returns the first one from `from` on, or the end of the batch.
+  Offset First(Offset from) const {
+    if (!listed_.has_value()) return std::clamp(from, batch_.begin, batch_.end);
+    const auto found = std::lower_bound(listed_->begin(), listed_->end(), from);
+    return found == listed_->end() ? batch_.end : *found;
+  }
+
+ private:
+  static absl::StatusOr<std::vector<Offset>> List(
+      const record::BatchHeader& header, std::string_view bytes) {
+    record::RecordReader reader;
+    RETURN_IF_ERROR(
+        reader.OpenGradually(header, {&bytes, 1}, /*check_crc=*/false));
+    std::vector<Offset> offsets;
+    for (record::RecordView view;;) {
+      ASSIGN_OR_RETURN(const bool found, reader.Next(&view));
+      if (!found) break;
+      offsets.push_back(view.offset);
+    }
+    std::sort(offsets.begin(), offsets.end());
+    return offsets;
+  }
+
+  const OffsetRange batch_;
+  // Absent if every offset counts.
+  std::optional<std::vector<Offset>> listed_;
+};
 
 // Appends the record to the serialized RecordBatch of the answer. The record
 // must have computed its size.
@@ -402,12 +449,12 @@ void QueueReader::AddReadyBatches(Filling& filling, AcquiredBatches* answer) {
     const ReadResult& read = stored.value();
     // The log has checked the header. An aborted batch is left out.
     const auto header = record::BatchHeader::Parse(read.encoded);
-    const bool has_records =
-        !read.encoded.empty() && HasRecordsForQueue(*header);
+    std::optional<OffsetsWithRecords> records;
+    if (!read.encoded.empty()) records.emplace(*header, read.encoded);
     from = read.encoded.empty() ? behind_.next() : header->NextOffset();
     for (; offset.has_value() && *offset < from;
          offset = NextReady(offset->Next())) {
-      if (!has_records || *offset < header->base_offset) {
+      if (!records.has_value() || records->First(*offset) != *offset) {
         progress_->Drop(*offset);
         continue;
       }
@@ -436,8 +483,8 @@ void QueueReader::AddNewBatches(Filling& filling, AcquiredBatches* answer) {
     for (std::string_view rest = read.value().encoded; !rest.empty();) {
       if (filling.IsFull()) return;
       const record::BatchHeader header = *record::BatchHeader::Parse(rest);
-      progress_->Advance(HasRecordsForQueue(header) ? header.base_offset
-                                                    : header.NextOffset());
+      const OffsetsWithRecords records(header, rest);
+      progress_->Advance(records.First(progress_->end()));
       int64_t count = std::min(AdmitRoom(), progress_->LeaseRoom());
       while (progress_->end() < header.NextOffset()) {
         const Offset offset = progress_->end();
@@ -448,6 +495,7 @@ void QueueReader::AddNewBatches(Filling& filling, AcquiredBatches* answer) {
         progress_->DeliverNew(offset, 0, filling.grant);
         AddAcquired(offset, 1, answer);
         ++filling.leased;
+        progress_->Advance(records.First(offset.Next()));
       }
       rest.remove_prefix(header.SizeBytes());
     }

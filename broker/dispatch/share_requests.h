@@ -43,7 +43,7 @@ struct AcquiredBatches {
   TopicPartition partition = {};
   // Complete batches. They may have further records, which are not leased.
   std::string batches = {};
-  // In the order of their offsets. Some offsets may have no record.
+  // In the order of their offsets.
   std::vector<AcquiredRange> ranges = {};
   // Always set.
   int32_t lease_ms = 0;

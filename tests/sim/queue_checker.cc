@@ -305,7 +305,7 @@ void QueueChecker::CheckContent(const SimDelivery& delivery) {
   if (history.queue->settings.read_committed &&
       (entry.kind == Kind::kOpen || entry.kind == Kind::kAborted))
     return fail("a record of an open or aborted transaction");
-  if (delivery.value == kGap && history.log->IsObsolete(offset)) return;
+  if (delivery.value == kGap) return fail("an offset without a record");
   if (delivery.value != entry.value) fail("another value than the log");
 }
 

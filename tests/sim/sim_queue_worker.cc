@@ -102,7 +102,6 @@ absl::Duration SimQueueWorker::DrawPause() const {
 std::optional<queue::Action> SimQueueWorker::DrawAction(
     const SimDelivery& job) const {
   using queue::Action;
-  if (job.value == QueueChecker::kGap) return Action::kSkip;
   if (job.value == kSlowRecord) {
     if (*deps_.phase == QueuePhase::kHolding) return Action::kExtend;
     return job.count == 1 ? Action::kRelease : Action::kAccept;

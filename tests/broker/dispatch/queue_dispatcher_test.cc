@@ -21,7 +21,7 @@ namespace {
 class QueueDispatcherTest : public ListenerTest {
  protected:
   explicit QueueDispatcherTest(int32_t brokers = 1)
-      : ListenerTest(brokers, "os", image::kRemoteLevel) {
+      : ListenerTest(brokers, "os", image::kStandbyLevel) {
     std::vector<std::vector<int32_t>> replicas(kOffsetsPartitions,
                                                {brokers + 1});
     replicas[OffsetsPartitionOf("g").value()] = {1};
@@ -53,6 +53,21 @@ class QueueDispatcherTest : public ListenerTest {
     for (const char key : keys)
       Append(support::BatchOf(
           {{context().Now().wall_ms, std::string(1, key), "v", {}}}));
+  }
+  // Appends one batch with these keys.
+  void AddBatch(const std::string& keys) {
+    std::vector<support::TestRecord> records;
+    for (const char key : keys)
+      records.push_back(
+          {context().Now().wall_ms, std::string(1, key), "v", {}});
+    Append(support::BatchOf(records, record::Codec::kZstd));
+  }
+  void Compact() {
+    cluster_.SetTopic("cleanup.policy", "compact");
+    listener_.RunFor(absl::Milliseconds(100));
+    cluster_.Compact(1);
+    // An idle queue releases the batches that it has read.
+    cluster_.RunFor(absl::Seconds(2));
   }
   void EvictBelow(int64_t end) {
     const auto partition = cluster_.PartitionOn(1);
@@ -105,6 +120,25 @@ class QueueDispatcherTest : public ListenerTest {
       return v1::ErrorCode_Name(answer.errors().at(0).code());
     lease_ = answer.lease();
     return absl::StrJoin(answer.offsets(), " ");
+  }
+  // Returns the offsets that a share consumer gets.
+  std::string Acquire() {
+    std::vector<int64_t> offsets;
+    listener_.dispatcher().Acquire(
+        {.queue = "g",
+         .session = 1,
+         .partitions = {cluster_.key()},
+         .records_max = 10,
+         .bytes_max = kMiB},
+        [&](const AcquiredBatches& result) {
+          for (const AcquiredRange& range : result.ranges) {
+            for (Offset each = range.offsets.begin; each < range.offsets.end;
+                 each = each.Next())
+              offsets.push_back(each.value());
+          }
+        });
+    cluster_.RunFor(absl::Seconds(1));
+    return absl::StrJoin(offsets, " ");
   }
   // Settles the offsets below `end` of the last delivery.
   void Settle(int32_t end, v1::SettleAction action) {
@@ -269,6 +303,23 @@ TEST_F(HeldQueueTest, ATrimIsNoLoss) {
   cluster_.RunFor(absl::Seconds(2));
   EXPECT_EQ(Describe().backlog(), 1);
   EXPECT_EQ(Describe().removed(), 0);
+}
+
+TEST_F(QueueDispatcherTest, AShareConsumerGetsNoNewOffsetWithoutARecord) {
+  AddBatch("abcde");
+  AddBatch("ace");
+  Compact();
+  EXPECT_EQ(Acquire(), "1 3 5 6 7");
+}
+
+TEST_F(QueueDispatcherTest, AShareConsumerGetsNoWaitingOffsetWithoutARecord) {
+  AddBatch("abc");
+  ASSERT_EQ(Receive(), "0 1 2");
+  Settle(3, v1::SETTLE_ACTION_RETURN);
+  AddBatch("ac");
+  Compact();
+  EXPECT_EQ(Acquire(), "1 3 4");
+  EXPECT_EQ(Describe().backlog(), 0);
 }
 
 TEST_F(QueueDispatcherTest, RequeueWaitsForItsDownloads) {

@@ -388,7 +388,7 @@ TEST_F(QueuePartitionTest, ARequeuedRecordThatTheLogLosesIsDeadAgain) {
   EXPECT_EQ(queue_->unfinished().Find(Offset(0))->cause, Cause::kRemoved);
 }
 
-// A share consumer reports a gap where compaction has removed a record.
+// A share consumer reports a gap where it finds no record.
 TEST_F(QueuePartitionTest, ARequeuedRecordThatIsSkippedIsDeadAgain) {
   settings_.traces_removals = true;
   ChangeLeader();
