@@ -75,6 +75,7 @@ void ListUnfinished(LedPartition& led, int32_t count_max,
     v1::UnfinishedRecord& listed = *described->add_records();
     listed.set_offset(offset.value());
     listed.set_delivery_count(record.deliveries);
+    listed.set_requeued(record.requeued);
     if (record.due_ms != 0)
       listed.set_remaining_ms(std::max<int64_t>(record.due_ms - now_ms, 0));
     switch (record.state) {
@@ -156,9 +157,12 @@ ReadStatusOr<Offset> ReadUnfinishedKeys(LedPartition& led,
                                         Offset end, RequeuedKeys& keys) {
   for (const int64_t value : standby.unfinished()) {
     const Offset offset(value);
-    if (offset >= end || keys.contains(offset)) continue;
+    if (value < 0 || offset >= end || keys.contains(offset)) continue;
     ASSIGN_OR_RETURN(const bool removed, led.IsRemoved(offset));
-    if (removed) continue;
+    if (removed) {
+      keys[offset] = std::nullopt;
+      continue;
+    }
     const auto record = led.reader().ReadAt(offset);
     if (record.download() != nullptr) return record.status();
     const auto read = record.WithoutWaiting();
@@ -197,9 +201,16 @@ ReadStatus ResetProgress(LedPartition& led,
             << reset->old_offset() << " to " << offset;
   led.letters().Disregard({Offset(0), led.progress().end()});
   led.progress().Reset(offset);
+  const auto& requeued = call.standby().requeued();
   for (const auto& [unfinished, key] : keys) {
-    if (key.has_value() && unfinished < offset)
-      led.progress().Requeue(unfinished, *key);
+    if (unfinished >= offset) break;
+    // A requeued job gets a dead letter if its record is gone (Q10).
+    if (std::binary_search(requeued.begin(), requeued.end(),
+                           unfinished.value())) {
+      led.progress().Requeue(unfinished, key.value_or(0));
+    } else if (key.has_value()) {
+      led.progress().Resume(unfinished, *key);
+    }
   }
   return absl::OkStatus();
 }

@@ -386,13 +386,17 @@ void RouteQueueCall(const std::shared_ptr<ResetCall>& call) {
                                 "name their topic"));
   }
   const auto& unfinished = request.standby().unfinished();
+  const auto& requeued = request.standby().requeued();
   if (request.has_standby() &&
       (request.partitions_size() != 1 || unfinished.size() > kItemsPerCallMax ||
-       !std::is_sorted(unfinished.begin(), unfinished.end()))) {
+       !std::is_sorted(unfinished.begin(), unfinished.end()) ||
+       !std::is_sorted(requeued.begin(), requeued.end()) ||
+       !std::includes(unfinished.begin(), unfinished.end(), requeued.begin(),
+                      requeued.end()))) {
     return call->done(
         MakeError(ErrorCode::kInvalidRequest,
                   "a reset for a standby needs one partition, and at most "
-                  "1,000 ascending offsets",
+                  "1,000 ascending offsets, which include the requeued ones",
                   "see StandbyReset in queues.proto"));
   }
   FindQueue(call, ResetFound);

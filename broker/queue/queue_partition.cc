@@ -271,8 +271,7 @@ void QueuePartition::GiveUp(Offset offset, Unfinished record) {
 bool QueuePartition::Lose(Offset offset) {
   Unfinished record = *unfinished_.Find(offset);
   CHECK(record.state != State::kDead) << "a dead record waits for its letter";
-  if (!record.requeued || settings_.dead_letter_topic.empty() ||
-      settings_.held) {
+  if (!record.requeued || settings_.dead_letter_topic.empty()) {
     unfinished_.Erase(offset);
     return true;
   }
@@ -346,6 +345,12 @@ void QueuePartition::Requeue(Offset offset, uint64_t key) {
     CountDeadLetter();
   }
   Wait(offset, {.requeued = settings_.traces_removals, .key = key});
+}
+
+void QueuePartition::Resume(Offset offset, uint64_t key) {
+  CHECK(offset < end() && unfinished_.Find(offset) == nullptr)
+      << "only a finished record is resumed";
+  Wait(offset, {.key = key});
 }
 
 int64_t QueuePartition::RemoveBelow(Offset start) {

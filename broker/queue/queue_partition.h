@@ -136,6 +136,8 @@ class QueuePartition {
   void Reset(Offset end);
   // For a finished or dead record.
   void Requeue(Offset offset, uint64_t key);
+  // After a Reset: the record waits as if it had been admitted.
+  void Resume(Offset offset, uint64_t key);
   // The log no longer has the offsets below `start`. Leased and dead records
   // remain. Returns how many offsets it has finished without a result.
   int64_t RemoveBelow(Offset start);

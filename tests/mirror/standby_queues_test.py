@@ -89,6 +89,22 @@ class StandbyQueuesTest(unittest.TestCase):
         self.new.barnabas('queue redrive mail')
         self.assertEqual([4], list(receive(self.new, 'mail')))
 
+    def test_only_a_redriven_job_gets_a_letter_if_its_record_is_gone(self):
+        self.add_queue('post', 3)
+        tokens = receive(self.old, 'post')
+        settle(self.old, 'post', 'reject', tokens, [0])
+        settle(self.old, 'post', 'release --delay 1h', tokens, [1, 2])
+        self.await_letters('post')
+        self.old.barnabas('queue redrive post')
+        mirror = self.standby('post')
+        mirror.call('switchover', '--yes')
+
+        self.new.barnabas('topic trim post --to 2 --yes')
+        self.assertEqual([2], list(receive(self.new, 'post')))
+        self.assertEqual(1, total(self.new, 'post', 'removed'))
+        wait_for('the letter of the redriven job',
+                 lambda: total(self.new, 'post', 'deadLetters') == 1)
+
     def await_letters(self, queue):
         wait_for('the dead letters',
                  lambda: total(self.old, queue, 'dead') == 0)

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -19,6 +20,8 @@ namespace {
 constexpr char kPositionGroupPrefix[] = "__barnabas.standby.";
 constexpr char kPositionFormat[] = "1";
 constexpr char kRemovedPosition[] = "removed";
+// Programs that do not know this mark read it as the sign of the number.
+constexpr char kRequeuedMark[] = "+";
 
 }  // namespace
 
@@ -53,6 +56,7 @@ QueuePosition PositionOf(const v1::QueueProgress& progress) {
   for (const v1::UnfinishedRecord& record : progress.records()) {
     if (std::ssize(position.unfinished) == kUnfinishedOffsetsMax) break;
     position.unfinished.push_back(record.offset());
+    if (record.requeued()) position.requeued.push_back(record.offset());
   }
   // The first unlisted record can be anywhere after the last listed one.
   if (std::ssize(position.unfinished) < UnfinishedCountOf(progress))
@@ -69,7 +73,9 @@ CommittedOffset EncodePosition(const QueuePosition& position,
   int64_t previous = 0;
   const char* separator = "";
   for (const int64_t offset : position.unfinished) {
-    absl::StrAppend(&text, separator, offset - previous);
+    const bool requeued = std::ranges::binary_search(position.requeued, offset);
+    absl::StrAppend(&text, separator, requeued ? kRequeuedMark : "",
+                    offset - previous);
     previous = offset;
     separator = ",";
   }
@@ -103,6 +109,8 @@ absl::StatusOr<std::optional<QueuePosition>> DecodePosition(
     if (distance >= position.next - offset) break;
     offset += distance;
     position.unfinished.push_back(offset);
+    if (absl::StartsWith(part, kRequeuedMark))
+      position.requeued.push_back(offset);
   }
   return position;
 }

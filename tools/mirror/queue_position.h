@@ -4,6 +4,7 @@
 // is `next`, and the metadata is a text with the generation of the topic:
 //
 //   1:GENERATION:7,2,30   the offsets 7, 9 and 39 are unfinished
+//   1:GENERATION:7,+2,30  the same, and 9 is requeued
 //   1:GENERATION:         all offsets below `next` are finished
 //   1:GENERATION:removed  the queue of the source no longer reads the topic
 //
@@ -30,6 +31,8 @@ struct QueuePosition {
   int64_t next = 0;
   // In rising order.
   std::vector<int64_t> unfinished = {};
+  // Those of `unfinished` that a redrive has requeued.
+  std::vector<int64_t> requeued = {};
   bool removed = false;
 
   bool operator==(const QueuePosition&) const = default;

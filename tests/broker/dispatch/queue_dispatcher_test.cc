@@ -244,6 +244,27 @@ TEST_F(HeldQueueTest, GetsItsPositionInOneStepAndOnlyWhileItIsClosing) {
   EXPECT_EQ(Receive(), "1 4");
 }
 
+TEST_F(HeldQueueTest, OnlyARequeuedJobWithoutARecordGetsALetter) {
+  AddJobs("xyabcdabcd");
+  SetState(v1::MIRROR_STATE_CLOSING);
+  cluster_.Trim(1, Offset(2));
+  cluster_.RunFor(absl::Seconds(2));
+  QueueLeaderCall call;
+  call.mutable_reset()->mutable_position()->set_offset(10);
+  v1::StandbyReset& standby = *call.mutable_reset()->mutable_standby();
+  standby.set_state_version(v1::MIRROR_STATE_CLOSING);
+  for (const int64_t offset : {-1, 0, 1, 2, 3, 6})
+    standby.add_unfinished(offset);
+  for (const int64_t offset : {-1, 1, 3}) standby.add_requeued(offset);
+  Serve(call);
+  Compact();
+  SetState(v1::MIRROR_STATE_PROMOTED);
+  EXPECT_EQ(Receive(), "6");
+  cluster_.RunFor(absl::Seconds(2));
+  // Those of the offsets 1 and 3.
+  EXPECT_EQ(Describe().dead_letters() + Describe().dead(), 2);
+}
+
 TEST_F(HeldQueueTest, TheCopyOfAnOrdinaryMirrorIsNotHeld) {
   AddJobs("a");
   SetState(v1::MIRROR_STATE_COPYING, /*generation=*/0);

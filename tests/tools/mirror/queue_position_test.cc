@@ -51,6 +51,7 @@ TEST(QueuePositionTest, EndsBeforeTheRecordsThatItCannotList) {
 TEST(QueuePositionTest, KeepsItsFormat) {
   const std::pair<QueuePosition, CommittedOffset> kCases[] = {
       {{50, {7, 9, 39}}, {50, "1:4:7,2,30"}},
+      {{50, {0, 9, 39}, {0, 39}}, {50, "1:4:+0,9,+30"}},
       {{50, {0}}, {50, "1:4:0"}},
       {{50}, {50, "1:4:"}},
       {{.removed = true}, {0, "1:4:removed"}}};
@@ -64,6 +65,7 @@ TEST(QueuePositionTest, TheLongestOneFitsIntoACommit) {
   QueuePosition position{INT64_MAX, FirstOffsets(kUnfinishedOffsetsMax)};
   for (int64_t& offset : position.unfinished)
     offset *= INT64_MAX / kUnfinishedOffsetsMax;
+  position.requeued = position.unfinished;
   EXPECT_LE(EncodePosition(position, INT64_MAX).metadata.size(),
             kCommitMetadataBytesMax);
 }

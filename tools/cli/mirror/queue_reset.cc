@@ -73,6 +73,8 @@ absl::Status SendQueueReset(client::QueueAdmin& admin,
   request.mutable_standby()->set_state_version(reset.state_version);
   request.mutable_standby()->mutable_unfinished()->Assign(
       reset.position.unfinished.begin(), reset.position.unfinished.end());
+  request.mutable_standby()->mutable_requeued()->Assign(
+      reset.position.requeued.begin(), reset.position.requeued.end());
   ASSIGN_OR_RETURN(const auto reply, admin.ResetQueue(request));
   for (const v1::QueueReset& one : reply.partitions())
     RETURN_IF_ERROR(FromProto(one.error()));
