@@ -37,10 +37,23 @@ absl::StatusOr<std::optional<ProducerBatch>> CheckOldSequence(
     int32_t expected) {
   for (int32_t i = 0; i < entry.count; ++i) {
     const ProducerBatch& batch = entry.batches[static_cast<size_t>(i)];
-    if (batch.FirstSequence() == header.base_sequence &&
-        batch.last_sequence == header.LastSequence()) {
-      return batch;
+    if (batch.FirstSequence() != header.base_sequence ||
+        batch.last_sequence != header.LastSequence()) {
+      continue;
     }
+    // After an abort, librdkafka gives the sequences of unanswered batches to
+    // new records. An acknowledgement would lose these records (T1).
+    const bool has_ended =
+        header.InTransaction() &&
+        (!entry.IsOpen() ||
+         batch.last_offset.value() < entry.transaction_first_offset);
+    if (!has_ended) return batch;
+    // librdkafka recovers from this code, but not from OUT_OF_ORDER_SEQUENCE.
+    return MakeError(
+        ErrorCode::kInvalidTransactionState,
+        absl::StrCat(Describe(header),
+                     ": an earlier transaction has used this sequence"),
+        "abort the transaction, and send its records in a new one");
   }
   const int64_t behind = Behind(expected, header.base_sequence);
   const int64_t oldest =

@@ -19,7 +19,8 @@
 // ProducerBudget.
 //
 // Within an epoch, sequences increase without gaps (I2), and a repetition of
-// any of the last five batches gets the original offsets (I3).
+// any of the last five batches gets the original offsets (I3). If the
+// transaction of that batch has ended, it gets INVALID_TRANSACTION_STATE.
 #ifndef BARNABAS_STORAGE_LOG_PRODUCER_WINDOW_H_
 #define BARNABAS_STORAGE_LOG_PRODUCER_WINDOW_H_
 

@@ -169,5 +169,30 @@ TEST_F(ProducerWindowTest, ARestoredWindowEqualsTheOriginal) {
   EXPECT_EQ(other.Entries(), window_.Entries());
 }
 
+// T1: such a batch may have new records, which must not count as stored.
+TEST_F(ProducerWindowTest, ARepetitionFromAnEndedTransactionIsRefused) {
+  constexpr int16_t kTransactionalBit = 1 << 4;
+  constexpr int16_t kControlBit = 1 << 5;
+  const ProducerId id = TransactionalProducerId(1, PartitionIndex(0));
+  const auto batch = [id](int32_t sequence) {
+    record::BatchHeader header = Batch(id.value(), 0, sequence, 1);
+    header.attributes = kTransactionalBit;
+    return header;
+  };
+  ASSERT_EQ(Offer(batch(0)), Verdict::kAccepted);
+  EXPECT_EQ(Offer(batch(0)), Verdict::kDuplicate);
+
+  record::BatchHeader marker = Batch(id.value(), 0, -1, 1, end_.value());
+  marker.attributes = kTransactionalBit | kControlBit;
+  window_.Note(marker, 0,
+               record::Marker{id, ProducerEpoch(0), TransactionNumber(0)});
+  end_ = marker.NextOffset();
+  EXPECT_EQ(CodeFor(batch(0)), ErrorCode::kInvalidTransactionState);
+
+  ASSERT_EQ(Offer(batch(1)), Verdict::kAccepted);
+  EXPECT_EQ(Offer(batch(1)), Verdict::kDuplicate);
+  EXPECT_EQ(CodeFor(batch(0)), ErrorCode::kInvalidTransactionState);
+}
+
 }  // namespace
 }  // namespace barnabas::log
