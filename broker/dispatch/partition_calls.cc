@@ -165,7 +165,7 @@ ReadStatusOr<Offset> ReadUnfinishedKeys(LedPartition& led,
     }
     const auto record = led.reader().ReadAt(offset);
     if (record.download() != nullptr) return record.status();
-    const auto read = record.WithoutWaiting();
+    const auto& read = record.WithoutWaiting();
     // Only a queue that reads a malformed record anew writes its dead letter.
     if (CodeOf(read.status()) == ErrorCode::kCorruptRecord) return offset;
     RETURN_IF_ERROR(read.status());
