@@ -167,8 +167,11 @@ Verdict CheckEpochs(const LogModel& model, const PartitionLog& log) {
 
 Verdict CheckProducers(const LogModel& model, PartitionLog* log) {
   std::map<ProducerId, std::vector<const ModelBatch*>> by_producer;
+  std::map<ProducerId, Offset> last_markers;
   for (const ModelBatch* const batch : model.Expected(log->facts())) {
     if (!batch->header.HasProducer()) continue;
+    if (batch->header.IsMarker())
+      last_markers[batch->header.producer_id] = batch->base();
     auto& batches = by_producer[batch->header.producer_id];
     if (!batches.empty() &&
         batches.back()->header.producer_epoch != batch->header.producer_epoch) {
@@ -182,6 +185,15 @@ Verdict CheckProducers(const LogModel& model, PartitionLog* log) {
                              : 0;
     for (size_t i = first; i < batches.size(); ++i) {
       const auto outcome = log::AppendTo(log, batches[i]->sent, 1 << 20);
+      const auto marker = last_markers.find(id);
+      if (batches[i]->header.InTransaction() && marker != last_markers.end() &&
+          batches[i]->base() < marker->second) {
+        if (CodeOf(outcome.status()) == ErrorCode::kInvalidTransactionState)
+          continue;
+        return Broken("I5",
+                      absl::StrCat("the batch at ", batches[i]->base().value(),
+                                   " was repeated after its marker"));
+      }
       if (!outcome.ok()) return Broken("I5", outcome.status());
       if (!outcome->duplicate || outcome->base_offset != batches[i]->base()) {
         return Broken("I5",
