@@ -15,13 +15,17 @@ void AwaitedBatches::OnRefused(const Batch& batch, bool retried,
   if (const auto found = by_sender_.find(batch.sender);
       found != by_sender_.end()) {
     const int32_t awaited = found->second->batch.sequence;
-    if (batch.sequence > awaited || (batch.sequence < awaited && !retried))
+    if (batch.sequence == found->second->end)
+      found->second->end += batch.records;
+    if (batch.sequence > awaited ? batch.sequence <= found->second->end
+                                 : batch.sequence < awaited && !retried)
       return;
     Forget(batch.sender);
   }
-  if (retried)
-    by_sender_[batch.sender] =
-        oldest_first_.insert(oldest_first_.end(), Awaited{batch, now});
+  if (!retried) return;
+  by_sender_[batch.sender] = oldest_first_.insert(
+      oldest_first_.end(),
+      Awaited{batch, int64_t{batch.sequence} + batch.records, now});
 }
 
 absl::Status AwaitedBatches::CheckFirst(const Batch& batch,
@@ -36,7 +40,9 @@ absl::Status AwaitedBatches::CheckFirst(const Batch& batch,
   const bool repeated =
       batch.sequence <=
       std::exchange(awaited.last_held_sequence, batch.sequence);
+  // After a gap, another leader has stored the refused batches.
   if (batch.sequence <= awaited.batch.sequence ||
+      batch.sequence > awaited.end ||
       (repeated && now - *awaited.held_since >= kPatience)) {
     Forget(batch.sender);
     return absl::OkStatus();

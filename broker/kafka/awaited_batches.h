@@ -6,6 +6,9 @@
 // the later batches meanwhile. A client that only repeats those for kPatience
 // has given up the first one, and may continue.
 //
+// The same applies to all batches of a transactional client that keeps its
+// epoch, because it may reuse the sequences of an aborted transaction.
+//
 // Each listener has one object. It is thread-safe. Times are monotonic.
 #ifndef BARNABAS_BROKER_KAFKA_AWAITED_BATCHES_H_
 #define BARNABAS_BROKER_KAFKA_AWAITED_BATCHES_H_
@@ -55,6 +58,8 @@ class AwaitedBatches {
  private:
   struct Awaited {
     Batch batch;
+    // The sequence after this batch and the refused ones that follow it.
+    int64_t end = 0;
     absl::Duration refused;
     // When the first of the later batches arrived.
     std::optional<absl::Duration> held_since = std::nullopt;

@@ -249,8 +249,13 @@ void LeaderRole::DrainGathered() {
 }
 
 void LeaderRole::AppendOne(ProducedBatch batch) {
-  if (batch.any_first_sequence && batch.header.HasProducer() &&
-      !log_->FindProducer(batch.header.producer_id).has_value()) {
+  // A client that keeps its epoch may reuse sequences after an abort. The log
+  // then sees no gap if this batch overtakes a refused one (T1).
+  const bool keeps_epoch =
+      batch.transaction != nullptr && batch.transaction->connection != 0;
+  if (keeps_epoch ||
+      (batch.any_first_sequence && batch.header.HasProducer() &&
+       !log_->FindProducer(batch.header.producer_id).has_value())) {
     const absl::Status first = batch.sink->CheckFirst(batch.ticket);
     if (!first.ok()) return acks_.Refuse(batch, first);
   }

@@ -388,6 +388,11 @@ TEST_F(RefusedFirstBatchTest, IsNotOvertaken) {
     EXPECT_EQ(Offer(sequence), kafka::Error::kNone);
 }
 
+TEST_F(RefusedFirstBatchTest, IsNotAwaitedIfAnotherLeaderHasStoredLaterOnes) {
+  EXPECT_EQ(Offer(1), kafka::Error::kNotEnoughReplicas);
+  EXPECT_EQ(Offer(9), kafka::Error::kNone);
+}
+
 TEST_F(RefusedFirstBatchTest, IsNotAwaitedAfterAPermanentError) {
   EXPECT_EQ(Offer(0, 2 * kMiB), kafka::Error::kMessageTooLarge);
   EXPECT_EQ(Offer(1), kafka::Error::kNone);
