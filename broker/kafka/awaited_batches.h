@@ -6,8 +6,8 @@
 // the later batches meanwhile. A client that only repeats those for kPatience
 // has given up the first one, and may continue.
 //
-// The same applies to all batches of a transactional client that keeps its
-// epoch, because it may reuse the sequences of an aborted transaction.
+// The class also orders the batches of a transactional client that keeps its
+// epoch, because that client may reuse the sequences of an aborted transaction.
 //
 // Each listener has one object. It is thread-safe. Times are monotonic.
 #ifndef BARNABAS_BROKER_KAFKA_AWAITED_BATCHES_H_

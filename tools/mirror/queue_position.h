@@ -31,7 +31,7 @@ struct QueuePosition {
   int64_t next = 0;
   // In rising order.
   std::vector<int64_t> unfinished = {};
-  // Those of `unfinished` that a redrive has requeued.
+  // The unfinished offsets that a redrive has requeued.
   std::vector<int64_t> requeued = {};
   bool removed = false;
 

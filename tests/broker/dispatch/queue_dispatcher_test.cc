@@ -261,7 +261,7 @@ TEST_F(HeldQueueTest, OnlyARequeuedJobWithoutARecordGetsALetter) {
   SetState(v1::MIRROR_STATE_PROMOTED);
   EXPECT_EQ(Receive(), "6");
   cluster_.RunFor(absl::Seconds(2));
-  // Those of the offsets 1 and 3.
+  // The jobs at the offsets 1 and 3 get dead letters.
   EXPECT_EQ(Describe().dead_letters() + Describe().dead(), 2);
 }
 
