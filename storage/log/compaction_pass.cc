@@ -74,8 +74,9 @@ absl::Status CompactionPass::SyncSealedSegment() {
     if (!work_.files->Exists(path)) continue;
     ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
                      work_.files->Open(path, env::OpenMode::kReadWrite));
-    failed_sync_ = file->Sync();
-    RETURN_IF_ERROR(failed_sync_);
+    const absl::Status synced = file->Sync();
+    if (!synced.ok()) work_.marks->NoteFailedSync(synced);
+    RETURN_IF_ERROR(synced);
   }
   return absl::OkStatus();
 }
@@ -83,7 +84,8 @@ absl::Status CompactionPass::SyncSealedSegment() {
 absl::Status CompactionPass::SyncNames() {
   absl::Status synced = work_.files->SyncDirectory(work_.directory);
   // Without a free descriptor, no sync was attempted.
-  if (CodeOf(synced) != ErrorCode::kLimitExceeded) failed_sync_ = synced;
+  if (!synced.ok() && CodeOf(synced) != ErrorCode::kLimitExceeded)
+    work_.marks->NoteFailedSync(synced);
   return synced;
 }
 

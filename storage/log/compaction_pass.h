@@ -81,8 +81,6 @@ class CompactionPass : public CompactionJob {
   int64_t era() const { return work_.era; }
   bool over() const { return state_ == State::kOver; }
   bool awaits_swap() const { return state_ == State::kSwap; }
-  // The error of a sync of the log's own files or names. It ends the log (S6).
-  const absl::Status& failed_sync() const { return failed_sync_; }
 
   // That of the log when the segments of the written group replace the old
   // ones. It is on disk.
@@ -148,7 +146,6 @@ class CompactionPass : public CompactionJob {
   SegmentList replaced_;
   CompactionReport report_;
   int64_t run_bytes_ = 0;
-  absl::Status failed_sync_;
 };
 
 }  // namespace barnabas::log

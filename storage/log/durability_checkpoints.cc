@@ -51,6 +51,7 @@ absl::StatusOr<bool> DurabilityCheckpoints::Record(
     int64_t era, const std::optional<DurablePoint>& point,
     const std::optional<std::string>& epochs) {
   absl::MutexLock lock(&mutex_);
+  RETURN_IF_ERROR(failed_sync_);
   if (era != era_) return false;
   bool recorded = true;
   if (epochs.has_value()) {
@@ -69,9 +70,22 @@ absl::StatusOr<bool> DurabilityCheckpoints::Record(
   return recorded;
 }
 
+void DurabilityCheckpoints::NoteFailedSync(const absl::Status& why) {
+  absl::MutexLock lock(&mutex_);
+  // With the code of a full disk, callers would try again.
+  failed_sync_.Update(
+      MakeError(ErrorCode::kStorageError, std::string(why.message())));
+}
+
+absl::Status DurabilityCheckpoints::failed_sync() const {
+  absl::MutexLock lock(&mutex_);
+  return failed_sync_;
+}
+
 absl::StatusOr<bool> DurabilityCheckpoints::Raise(int64_t era,
                                                   const DurablePoint& point) {
   absl::MutexLock lock(&mutex_);
+  RETURN_IF_ERROR(failed_sync_);
   if (era != era_) return false;
   if (PlaceOf(point) < raised_) return true;
   // With an older point, the journal would be replayed into replaced segments.
@@ -103,6 +117,7 @@ absl::Status DurabilityCheckpoints::Replace(
     const std::optional<DurablePoint>& point, const std::string& epochs,
     bool lowers) {
   absl::MutexLock lock(&mutex_);
+  RETURN_IF_ERROR(failed_sync_);
   ++era_;
   // Data after the cut no longer exists, and files before it were not replaced.
   if (point.has_value()) raised_ = std::min(raised_, PlaceOf(*point));

@@ -49,6 +49,12 @@ class DurabilityCheckpoints {
                               const std::optional<std::string>& epochs)
       ABSL_LOCKS_EXCLUDED(mutex_);
 
+  // Called by a compaction that could not sync the log's own files or names.
+  // From then on, Record, Raise and Replace fail, because a later sync can
+  // succeed although the kernel has dropped the pages (S6).
+  void NoteFailedSync(const absl::Status& why) ABSL_LOCKS_EXCLUDED(mutex_);
+  absl::Status failed_sync() const ABSL_LOCKS_EXCLUDED(mutex_);
+
   // Called by a compaction of `era` before it replaces segments. Writes a point
   // above these segments, below which no later round goes. Returns false after
   // a truncation.
@@ -91,6 +97,7 @@ class DurabilityCheckpoints {
   mutable absl::Mutex mutex_;
   DurablePointFile point_ ABSL_GUARDED_BY(mutex_);
   int64_t era_ ABSL_GUARDED_BY(mutex_) = 0;
+  absl::Status failed_sync_ ABSL_GUARDED_BY(mutex_);
   // The point written by a compaction: its offset and segment.
   std::pair<Offset, Offset> raised_ ABSL_GUARDED_BY(mutex_);
 };

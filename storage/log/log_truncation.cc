@@ -99,10 +99,11 @@ absl::Status SegmentedLog::CutTo(const Segment::Extent& extent) {
   epochs.TruncateEnd(end.end);
   // First lower the durable point, because a log that ends below it counts as
   // damaged (S3).
-  RETURN_IF_ERROR(ledger_.marks().Replace(end.end < ledger_.point().end
-                                              ? std::optional<DurablePoint>(end)
-                                              : std::nullopt,
-                                          epochs.Format(), /*lowers=*/true));
+  const absl::Status lowered = ledger_.marks().Replace(
+      end.end < ledger_.point().end ? std::optional<DurablePoint>(end)
+                                    : std::nullopt,
+      epochs.Format(), /*lowers=*/true);
+  if (!lowered.ok()) return IsTemporary(lowered) ? lowered : Fail(lowered);
   RETURN_IF_ERROR(LowerCompactedEnds(end.end));
   absl::Status status;
   {

@@ -589,8 +589,8 @@ absl::StatusOr<bool> SegmentedLog::AdvanceCompaction(CompactionJob* job,
   CHECK(pass != nullptr) << "a compaction is advanced by the log that began it";
   const SegmentList segments = Segments();
   absl::Status failed = !shut_.ok() ? shut_ : ran;
-  if (shut_.ok() && !pass->failed_sync().ok())
-    failed = Fail(pass->failed_sync());
+  const absl::Status unsynced = ledger_.marks().failed_sync();
+  if (shut_.ok() && !unsynced.ok()) failed = Fail(unsynced);
   // Data removed by a concurrent truncation looks like damage to a reader.
   const bool cut = pass->era() != ledger_.marks().era();
   if (shut_.ok() && (cut || ((!ran.ok() || pass->awaits_swap()) &&

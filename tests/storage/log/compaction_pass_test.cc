@@ -7,6 +7,7 @@
 
 #include <cerrno>
 #include <cstdio>
+#include <functional>
 #include <map>
 #include <memory>
 #include <random>
@@ -295,6 +296,35 @@ TEST_F(CompactionPassTest, AFailedSyncOfTheLogsOwnFilesIsNotRetried) {
     EXPECT_TRUE(log_->facts().failed);
     EXPECT_THAT(Compact(log_.get()), HasErrorCode(ErrorCode::kStorageError));
     files_.plan()->Clear();
+  }
+}
+
+// A partition cannot advance a compaction while it truncates or closes its log.
+TEST_F(CompactionPassTest, AFailedSyncCountsEvenIfThePassIsNeverAdvanced) {
+  const std::function<absl::Status()> kNextSteps[] = {
+      [&] { return Compact(log_.get()).status(); },
+      [&] { return Flush(log_.get()); },
+      [&] { return log_->TruncateSuffix(Offset(2)); },
+      [&] { return log_->Close(); }};
+  for (const auto& next_step : kNextSteps) {
+    SCOPED_TRACE(&next_step - kNextSteps);
+    log_.reset();
+    for (const std::string& name : Files())
+      ASSERT_OK(files_.RemoveFile("log/" + name));
+    Reopen();
+    Put("k", "1");
+    Put("k", "2");
+    ASSERT_OK(Flush(log_.get()));
+    ASSERT_OK(log_->cleaning().RollActive(RollWhen::kAlways));
+    Put("k", "3");
+    files_.plan()->Fail({support::FileAction::kSync, "0.log"});
+    auto job = log_->cleaning().StartCompaction({.limit = Offset(2)});
+    ASSERT_OK(job);
+    ASSERT_FALSE((*job)->Run().ok());
+    job->reset();
+    files_.plan()->Clear();
+    EXPECT_THAT(next_step(), HasErrorCode(ErrorCode::kStorageError));
+    EXPECT_TRUE(log_->facts().failed);
   }
 }
 
