@@ -14,12 +14,13 @@ void AwaitedBatches::OnRefused(const Batch& batch, bool retried,
   ForgetOld(now);
   if (const auto found = by_sender_.find(batch.sender);
       found != by_sender_.end()) {
-    const int32_t awaited = found->second->batch.sequence;
-    if (batch.sequence == found->second->end)
-      found->second->end += batch.records;
-    if (batch.sequence > awaited ? batch.sequence <= found->second->end
-                                 : batch.sequence < awaited && !retried)
-      return;
+    Awaited& awaited = *found->second;
+    if (batch.sequence == awaited.end) awaited.end += batch.records;
+    const int32_t first = awaited.batch.sequence;
+    // The first batch is still awaited if this one follows it without a gap,
+    // or if this one is older and will not be sent again.
+    if (batch.sequence > first && batch.sequence <= awaited.end) return;
+    if (batch.sequence < first && !retried) return;
     Forget(batch.sender);
   }
   if (!retried) return;

@@ -137,7 +137,7 @@ class QueueDispatcherTest : public ListenerTest {
               offsets.push_back(each.value());
           }
         });
-    cluster_.RunFor(absl::Seconds(1));
+    cluster_.RunFor(absl::Seconds(2));
     return absl::StrJoin(offsets, " ");
   }
   // Settles the offsets below `end` of the last delivery.
@@ -417,18 +417,7 @@ TEST_F(QueueDispatcherTest, ShareConsumersPassUnreadableJobs) {
   store_.away = true;
   SettleEvicted("ab", 1, v1::SETTLE_ACTION_RETURN);
   AddJobs("c");
-  AcquiredBatches acquired;
-  listener_.dispatcher().Acquire(
-      {.queue = "g",
-       .session = 1,
-       .partitions = {cluster_.key()},
-       .records_max = 10,
-       .bytes_max = kMiB},
-      [&](AcquiredBatches result) { acquired = std::move(result); });
-  cluster_.RunFor(absl::Seconds(2));
-  ASSERT_EQ(acquired.ranges.size(), 1);
-  EXPECT_EQ(acquired.ranges[0].offsets.begin, Offset(1));
-  EXPECT_EQ(acquired.ranges[0].offsets.end, Offset(3));
+  EXPECT_EQ(Acquire(), "1 2");
 }
 
 TEST_F(QueueDispatcherTest, ALetterFollowsItsDownloadAtOnce) {

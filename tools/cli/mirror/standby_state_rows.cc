@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,7 +30,7 @@ namespace {
 std::string FirstStateItems(const std::vector<std::string>& items) {
   constexpr size_t kShownMax = 5;
   const size_t shown = std::min(items.size(), kShownMax);
-  return absl::StrCat(absl::StrJoin(items.begin(), items.begin() + shown, ", "),
+  return absl::StrCat(absl::StrJoin(std::span(items).first(shown), ", "),
                       shown < items.size()
                           ? absl::StrCat(" and ", items.size() - shown, " more")
                           : "");
