@@ -4,29 +4,38 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
+#include "storage/record/batch_header.h"
 
 namespace barnabas::broker {
+namespace {
+
+// Sequences wrap around, so half of all others count as later.
+bool IsAfter(int32_t sequence, int32_t other) {
+  const int32_t distance = record::SequenceAfter(sequence, -other);
+  return distance > 0 && distance < (1 << 30);
+}
+
+}  // namespace
 
 void AwaitedBatches::OnRefused(const Batch& batch, bool retried,
                                absl::Duration now) {
   if (batch.sender.producer < 0 || batch.sequence < 0) return;
   absl::MutexLock lock(&mutex_);
   ForgetOld(now);
+  int32_t end = record::SequenceAfter(batch.sequence, batch.records);
   if (const auto found = by_sender_.find(batch.sender);
       found != by_sender_.end()) {
+    // Refusals come in any order, because batches may wait for a coordinator.
     Awaited& awaited = *found->second;
-    if (batch.sequence == awaited.end) awaited.end += batch.records;
-    const int32_t first = awaited.batch.sequence;
-    // The first batch is still awaited if this one follows it without a gap,
-    // or if this one is older and will not be sent again.
-    if (batch.sequence > first && batch.sequence <= awaited.end) return;
-    if (batch.sequence < first && !retried) return;
+    if (IsAfter(end, awaited.end)) awaited.end = end;
+    if (IsAfter(batch.sequence, awaited.batch.sequence)) return;
+    if (batch.sequence != awaited.batch.sequence && !retried) return;
+    end = awaited.end;
     Forget(batch.sender);
   }
   if (!retried) return;
-  by_sender_[batch.sender] = oldest_first_.insert(
-      oldest_first_.end(),
-      Awaited{batch, int64_t{batch.sequence} + batch.records, now});
+  by_sender_[batch.sender] =
+      oldest_first_.insert(oldest_first_.end(), Awaited{batch, end, now});
 }
 
 absl::Status AwaitedBatches::CheckFirst(const Batch& batch,
@@ -38,12 +47,12 @@ absl::Status AwaitedBatches::CheckFirst(const Batch& batch,
   Awaited& awaited = *found->second;
   awaited.held_since = awaited.held_since.value_or(now);
   // A client repeats its batches in order, so this is the oldest that it has.
-  const bool repeated =
-      batch.sequence <=
+  const std::optional<int32_t> last =
       std::exchange(awaited.last_held_sequence, batch.sequence);
+  const bool repeated = last.has_value() && !IsAfter(batch.sequence, *last);
   // After a gap, another leader has stored the refused batches.
-  if (batch.sequence <= awaited.batch.sequence ||
-      batch.sequence > awaited.end ||
+  if (!IsAfter(batch.sequence, awaited.batch.sequence) ||
+      IsAfter(batch.sequence, awaited.end) ||
       (repeated && now - *awaited.held_since >= kPatience)) {
     Forget(batch.sender);
     return absl::OkStatus();

@@ -58,12 +58,12 @@ class AwaitedBatches {
  private:
   struct Awaited {
     Batch batch;
-    // The sequence after this batch and the refused ones that follow it.
-    int64_t end = 0;
+    // The sequence after the highest refused batch.
+    int32_t end = 0;
     absl::Duration refused;
     // When the first of the later batches arrived.
     std::optional<absl::Duration> held_since = std::nullopt;
-    int32_t last_held_sequence = -1;
+    std::optional<int32_t> last_held_sequence = std::nullopt;
   };
 
   void Forget(Sender sender) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

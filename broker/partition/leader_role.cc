@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
+#include "broker/partition/batch_order.h"
 #include "broker/partition/mirror_rules.h"
 #include "metadata/image/topic_state.h"
 #include "proto/types/error.h"
@@ -249,16 +250,8 @@ void LeaderRole::DrainGathered() {
 }
 
 void LeaderRole::AppendOne(ProducedBatch batch) {
-  // A client that keeps its epoch may reuse sequences after an abort. The log
-  // then sees no gap if this batch overtakes a refused one (T1).
-  const bool keeps_epoch =
-      batch.transaction != nullptr && batch.transaction->connection != 0;
-  if (keeps_epoch ||
-      (batch.any_first_sequence && batch.header.HasProducer() &&
-       !log_->FindProducer(batch.header.producer_id).has_value())) {
-    const absl::Status first = batch.sink->CheckFirst(batch.ticket);
-    if (!first.ok()) return acks_.Refuse(batch, first);
-  }
+  const absl::Status ordered = CheckBatchOrder(batch, *log_);
+  if (!ordered.ok()) return acks_.Refuse(batch, ordered);
   absl::StatusOr<log::AppendOutcome> outcome =
       log_->AppendAsLeader({.header = batch.header,
                             .slices = batch.slices,

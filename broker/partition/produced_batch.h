@@ -46,8 +46,8 @@ class ProduceSink {
                       const absl::StatusOr<ProduceReceipt>& receipt) = 0;
   // No more responses follow for now, so they can be sent.
   virtual void OnResponsesEnd() = 0;
-  // Called before a batch with `any_first_sequence` becomes the first one of
-  // its producer in the log. An error refuses the batch.
+  // Returns an error if the batch would overtake one that its client will send
+  // again. See batch_order.h.
   virtual absl::Status CheckFirst(uint64_t /*ticket*/) {
     return absl::OkStatus();
   }

@@ -107,7 +107,12 @@ class ProduceCall final : public ProduceSink,
   void Answer(uint64_t ticket,
               const absl::StatusOr<ProduceReceipt>& receipt) override {
     absl::MutexLock lock(&mutex_);
-    if (call_ == nullptr) return;
+    if (call_ == nullptr) {
+      // The client has got a timeout instead, so it sends the batch again.
+      if (!receipt.ok())
+        awaited_->OnRefused(batches_[ticket], true, clock_->Monotonic());
+      return;
+    }
     --open_;
     Result& result = results_[ticket];
     result.known = true;
