@@ -34,6 +34,7 @@ absl::Status DurabilityCheckpoints::NoteStored(const absl::Status& written) {
 absl::Status DurabilityCheckpoints::RewritePoint(
     std::optional<int64_t> journal_era) {
   absl::MutexLock lock(&mutex_);
+  RETURN_IF_ERROR(failed_sync_);
   ASSIGN_OR_RETURN(const std::optional<DurablePoint> point,
                    DurablePointFile::Read(files_, directory_));
   // Nothing is replayed into a folder without this file.

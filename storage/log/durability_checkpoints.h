@@ -50,7 +50,7 @@ class DurabilityCheckpoints {
       ABSL_LOCKS_EXCLUDED(mutex_);
 
   // Called by a compaction that could not sync the log's own files or names.
-  // From then on, Record, Raise and Replace fail, because a later sync can
+  // From then on, each write of the point fails, because a later sync can
   // succeed although the kernel has dropped the pages (S6).
   void NoteFailedSync(const absl::Status& why) ABSL_LOCKS_EXCLUDED(mutex_);
   absl::Status failed_sync() const ABSL_LOCKS_EXCLUDED(mutex_);

@@ -328,6 +328,14 @@ TEST_F(CompactionPassTest, AFailedSyncCountsEvenIfThePassIsNeverAdvanced) {
   }
 }
 
+// A new era would void the entries of the journal that can restore the files.
+TEST_F(CompactionPassTest, AFailedSyncPreventsANewEraOfTheJournal) {
+  DurabilityCheckpoints marks(&files_, "log", /*round=*/0);
+  marks.NoteFailedSync(absl::InternalError("cannot sync"));
+  EXPECT_THAT(marks.RewritePoint(/*journal_era=*/1),
+              HasErrorCode(ErrorCode::kStorageError));
+}
+
 TEST_F(CompactionPassTest, TheLogRemembersWhichTombstonesItMayLack) {
   Put("a", "1");
   Remove("a");
