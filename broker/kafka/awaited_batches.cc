@@ -25,12 +25,15 @@ void AwaitedBatches::OnRefused(const Batch& batch, bool retried,
   int32_t end = record::SequenceAfter(batch.sequence, batch.records);
   if (const auto found = by_sender_.find(batch.sender);
       found != by_sender_.end()) {
-    // Refusals come in any order, because batches may wait for a coordinator.
     Awaited& awaited = *found->second;
-    if (IsAfter(end, awaited.end)) awaited.end = end;
-    if (IsAfter(batch.sequence, awaited.batch.sequence)) return;
-    if (batch.sequence != awaited.batch.sequence && !retried) return;
-    end = awaited.end;
+    // After a gap, an old refusal is about a batch that has been stored since.
+    if (!IsAfter(batch.sequence, awaited.end) ||
+        now - awaited.refused < kDisorderMax) {
+      if (IsAfter(end, awaited.end)) awaited.end = end;
+      if (IsAfter(batch.sequence, awaited.batch.sequence)) return;
+      if (batch.sequence != awaited.batch.sequence && !retried) return;
+      end = awaited.end;
+    }
     Forget(batch.sender);
   }
   if (!retried) return;

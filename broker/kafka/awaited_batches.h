@@ -30,6 +30,9 @@ namespace barnabas::broker {
 class AwaitedBatches {
  public:
   static constexpr absl::Duration kPatience = absl::Seconds(5);
+  // Refusals can come out of order for this long, because some batches wait for
+  // a transaction's coordinator.
+  static constexpr absl::Duration kDisorderMax = absl::Seconds(10);
   // Beyond these limits, the oldest refusal is forgotten.
   static constexpr absl::Duration kAgeMax = absl::Minutes(5);
   static constexpr size_t kCountMax = 50'000;

@@ -102,6 +102,17 @@ TEST_F(ReusedSequenceTest, IsNotOvertakenIfRefusalsComeOutOfOrder) {
   EXPECT_EQ(NextError(), kafka::Error::kNotEnoughReplicas);
 }
 
+TEST_F(ReusedSequenceTest, IsNotOvertakenByTheRepetitionOfAStoredBatch) {
+  EndTransaction(/*commit=*/false);
+  // The client does not get these two answers.
+  EXPECT_EQ(Offer(0), kafka::Error::kInvalidTxnState);
+  EXPECT_EQ(Offer(1), kafka::Error::kNone);
+  SendToFullDisk(0);
+  EXPECT_EQ(NextError(), kafka::Error::kKafkaStorageError);
+  EXPECT_EQ(Offer(1), kafka::Error::kNotEnoughReplicas);
+  EXPECT_EQ(Offer(2), kafka::Error::kNotEnoughReplicas);
+}
+
 TEST_F(ReusedSequenceTest, ALateCopyOfACommittedBatchDelaysNothing) {
   EndTransaction(/*commit=*/true);
   SendToFullDisk(0);
@@ -113,6 +124,18 @@ TEST_F(ReusedSequenceTest, ALateCopyInAnOpenTransactionDelaysNothing) {
   SendToFullDisk(0);
   EXPECT_EQ(NextError(), kafka::Error::kKafkaStorageError);
   EXPECT_EQ(Offer(1), kafka::Error::kNone);
+}
+
+TEST(AwaitedBatchesTest, ARefusalAfterAGapReplacesAnOldOne) {
+  static_assert(AwaitedBatches::kDisorderMax >
+                TransactionGate::kAdmissionPatience);
+  AwaitedBatches awaited;
+  const AwaitedBatches::Sender sender{.producer = 1, .epoch = 0};
+  awaited.OnRefused({sender, 1, 1}, /*retried=*/true, {});
+  const absl::Duration later = AwaitedBatches::kDisorderMax;
+  awaited.OnRefused({sender, 10, 1}, /*retried=*/true, later);
+  EXPECT_FALSE(awaited.CheckFirst({sender, 11, 1}, later).ok());
+  EXPECT_TRUE(awaited.CheckFirst({sender, 10, 1}, later).ok());
 }
 
 TEST(AwaitedBatchesTest, SequencesWrapAround) {
