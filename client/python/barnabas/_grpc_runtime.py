@@ -28,7 +28,10 @@ _CALLS_WAIT_S = 2.0
 _THREADS_WAIT_S = 1.0
 # Under gevent, each channel with a call occupies a thread of the hub's pool.
 _GEVENT_THREADS = 128
-_CORE_THREADS = (b'grpc_', b'event_engine', b'lifeguard', b'timer_manager')
+# Linux shortens these names. The executors are alone for a moment, until the
+# thread that ends the core has got its name.
+_CORE_THREADS = (b'grpc_', b'event_engine', b'lifeguard', b'timer_manager',
+                 b'default-execut', b'resolver-execut')
 _FORK_HINT = ("fork before the first call, use the start method 'spawn', or "
               'use grpcio 1.80 or later without GRPC_ENABLE_FORK_SUPPORT=0')
 _FORKS_UNSAFELY = hasattr(os, 'fork') and not (

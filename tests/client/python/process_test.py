@@ -86,6 +86,25 @@ class ProcessTest(unittest.TestCase):
                 ''', **variables)
         self.assertEqual(['child', 'parent'] * 2, stored_values(self.name))
 
+    def test_a_fork_knows_all_threads_of_grpc(self):
+        self.run_program('''
+            import contextlib, pathlib
+            from barnabas._grpc_runtime import _CORE_THREADS
+
+            def knows_all():
+                own = {each.native_id for each in threading.enumerate()}
+                # A thread may end at any time.
+                with contextlib.suppress(OSError):
+                    names = [(task / 'comm').read_bytes() for task in
+                             pathlib.Path('/proc/self/task').iterdir()
+                             if int(task.name) not in own]
+                    return names and all(
+                        name.startswith(_CORE_THREADS) for name in names)
+            admin = Admin(ADDRESS)
+            admin.list_topics()
+            wait_for('known names', knows_all)
+            ''', GRPC_ENABLE_FORK_SUPPORT='0')
+
     def test_a_fork_in_a_loop_leaves_the_member_to_the_parent(self):
         for variables in ({}, {'GRPC_ENABLE_FORK_SUPPORT': '0'}):
             done = self.run_program('''
