@@ -9,6 +9,7 @@
 #include "absl/synchronization/mutex.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "proto/types/text.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/format.h"
 #include "storage/log/log_files.h"
