@@ -30,6 +30,9 @@ KAFKA = pathlib.Path(__file__).resolve().parents[1] / 'bench/peers/kafka'
 PEERS = os.path.expanduser('~/.cache/barnabas/peers')
 NAMES = (NATIVE, *clients.MAIN)
 LATE_DEFAULT = 2
+# The proxies end connections so often that librdkafka would wait 10 s before
+# each new one. Meanwhile the other clients would use up their transactions.
+OPTIONS = {'reconnect_ms_max': 1000}
 
 
 def start_barnabas(cleanup, programs):
@@ -72,7 +75,8 @@ def run_workload(chosen, place, cleanup):
     proxies = cleanup.enter_context(Proxies(
         kafka + grpc, f'{ID_PREFIX}({"|".join(NAMES)})', chosen.seed))
     through = Place(','.join(map(proxies.proxy_of.get, kafka)),
-                    ','.join(map(proxies.proxy_of.get, grpc)), place.programs)
+                    ','.join(map(proxies.proxy_of.get, grpc)), place.programs,
+                    options=OPTIONS)
     workload = Workload(clients_of(chosen), through, place, cleanup,
                         chosen.seed)
     anomalies = []

@@ -56,7 +56,7 @@ class Place:
     # A command that runs the clients, such as nsenter.
     prefix: tuple[str, ...] = ()
     # Further options of the drivers of Kafka's clients.
-    options: dict[str, str] = dataclasses.field(default_factory=dict)
+    options: dict[str, str | int] = dataclasses.field(default_factory=dict)
 
     def driver_command(self, client, transactional_id, timeout_ms, input_topic):
         if client == NATIVE:

@@ -19,6 +19,7 @@ SETTINGS = {
     'user': 'sasl.username',
     'password': 'sasl.password',
     'request_timeout_ms': 'socket.timeout.ms',
+    'reconnect_ms_max': 'reconnect.backoff.max.ms',
     'compression': 'compression.type',
     'batch_bytes': 'batch.size',
     'transactional_id': 'transactional.id',
