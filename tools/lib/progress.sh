@@ -38,6 +38,7 @@ with_progress() {
 # prepare_bazel NAME build|test WORD…: sets `stage_command`.
 prepare_bazel() {
   local colour=no profile=$ROOT/out/profiles/${1//, /-}.json.gz
+  local word others=()
   prepare_stage "$1"
   if on_terminal; then colour=yes stage_command+=(--redraw); fi
   mkdir -p "${profile%/*}"
@@ -45,6 +46,13 @@ prepare_bazel() {
     "--output_base=$BARNABAS_OUTPUT_BASE"
     "$2" "--color=$colour" --curses=yes --terminal_columns=1000
     --ui_actions_shown=1000 --show_progress_rate_limit=1 "--profile=$profile")
+  # A configuration overrides the options before it, so it comes first.
+  for word in "${@:3}"; do
+    case $word in
+      --config=*) stage_command+=("$word") ;;
+      *) others+=("$word") ;;
+    esac
+  done
   if [ "$2" = build ]; then
     # The resources limit the compilers. With this many jobs, Bazel looks up all
     # actions in its caches at once, and its status lists the remaining work.
@@ -56,7 +64,7 @@ prepare_bazel() {
     stage_command+=("--local_cpu_resources=$((compilers * 3))"
       "--jobs=$((compilers * 3 + 18))" "${options[@]}")
   fi
-  stage_command+=("${@:3}")
+  stage_command+=("${others[@]}")
 }
 
 # bazel_with_progress NAME build|test WORD…: call hold_output_base first.

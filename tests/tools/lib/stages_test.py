@@ -165,7 +165,15 @@ class StagesTest(unittest.TestCase):
         self.assertEqual((0, '1 passed, 0 failed'),
                          self.result('--test_filter', 'Log.*'))
         self.assertRegex(self.calls()[-1],
-                         r'--test_filter Log\.\* .*--config=opt -- //\.\.\.')
+                         r'--config=opt .*--test_filter Log\.\* .*-- //\.\.\.')
+
+    def test_options_override_the_configuration_of_a_stage(self):
+        self.result('--long', 'fuzz', '--test_timeout=7')
+        self.assertEqual(
+            2 * [['--config=sanitize_all', '--test_timeout=14400',
+                  '--test_timeout=7']],
+            [re.findall(r'--(?:config|test_timeout)=\S+', call)
+             for call in self.calls()])
 
     def test_tier_refuses_a_filter(self):
         code, line = self.result('--full', '--test_tag_filters=x')
