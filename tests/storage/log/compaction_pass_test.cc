@@ -60,6 +60,18 @@ class CompactionPassTest : public testing::Test {
     Append({TestRecord{clock_.WallMs(), key, std::nullopt, {}}});
   }
 
+  // Replaces the log by a new one, which is sealed after its last flush.
+  void BeginWithOneSealedSegment() {
+    log_.reset();
+    for (const std::string& name : Files())
+      ASSERT_OK(files_.RemoveFile("log/" + name));
+    Reopen();
+    Put("k", "1");
+    Put("k", "2");
+    ASSERT_OK(Flush(log_.get()));
+    ASSERT_OK(log_->cleaning().RollActive(RollWhen::kAlways));
+  }
+
   // Returns "offset key=value" for each record and "offset key" for tombstones.
   std::vector<std::string> Contents() {
     std::vector<std::string> lines;
@@ -283,14 +295,7 @@ TEST_F(CompactionPassTest, AFailedSyncOfTheLogsOwnFilesIsNotRetried) {
       {FileAction::kSyncDirectory, "log"}};
   for (const support::FaultPlan::Rule& fault : kFaults) {
     SCOPED_TRACE(fault.path_part);
-    log_.reset();
-    for (const std::string& name : Files())
-      ASSERT_OK(files_.RemoveFile("log/" + name));
-    Reopen();
-    Put("k", "1");
-    Put("k", "2");
-    ASSERT_OK(Flush(log_.get()));
-    ASSERT_OK(log_->cleaning().RollActive(RollWhen::kAlways));
+    ASSERT_NO_FATAL_FAILURE(BeginWithOneSealedSegment());
     files_.plan()->Fail(fault);
     EXPECT_THAT(Compact(log_.get()), HasErrorCode(ErrorCode::kStorageError));
     EXPECT_TRUE(log_->facts().failed);
@@ -308,14 +313,7 @@ TEST_F(CompactionPassTest, AFailedSyncCountsEvenIfThePassIsNeverAdvanced) {
       [&] { return log_->Close(); }};
   for (const auto& next_step : kNextSteps) {
     SCOPED_TRACE(&next_step - kNextSteps);
-    log_.reset();
-    for (const std::string& name : Files())
-      ASSERT_OK(files_.RemoveFile("log/" + name));
-    Reopen();
-    Put("k", "1");
-    Put("k", "2");
-    ASSERT_OK(Flush(log_.get()));
-    ASSERT_OK(log_->cleaning().RollActive(RollWhen::kAlways));
+    ASSERT_NO_FATAL_FAILURE(BeginWithOneSealedSegment());
     Put("k", "3");
     files_.plan()->Fail({support::FileAction::kSync, "0.log"});
     auto job = log_->cleaning().StartCompaction({.limit = Offset(2)});
