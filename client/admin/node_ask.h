@@ -46,7 +46,8 @@ absl::StatusOr<Response> Ask(NodeCaller* caller, CallKind kind,
         typename Service::Stub stub(channel);
         response.Clear();
         return (stub.*method)(context, request, &response);
-      });
+      },
+      &response);
   if (!status.ok()) return status;
   return response;
 }

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/synchronization/notification.h"
+#include "barnabas/v1/error.pb.h"
 #include "client/admin/call_token.h"
 #include "client/channels.h"
 #include "client/credentials.h"
@@ -20,13 +21,15 @@
 namespace barnabas::client {
 namespace {
 
+using google::protobuf::Message;
+
 // How long to try if no node can be reached.
 constexpr absl::Duration kUnreachableFor = absl::Seconds(2);
 // How long to wait for the renewal of an expired token.
 constexpr absl::Duration kRenewalFor = absl::Seconds(2);
 // Timeout of an attempt to connect.
 constexpr absl::Duration kConnectFor = absl::Seconds(1);
-// Longer than a broker waits for a download.
+// Longer than a broker waits for a download or for another broker.
 constexpr absl::Duration kLookupSilenceMax = absl::Seconds(12);
 // Most nodes from hints that are kept.
 constexpr size_t kEndpointsMax = 64;
@@ -43,27 +46,43 @@ bool MayPass(ErrorCode code) {
          code == ErrorCode::kCredentialsExpired;
 }
 
-// Whether the message, or a part of it, names a position by its time.
-bool HasTime(const google::protobuf::Message& message) {
+// Whether `holds` is true for the message or for one of its parts.
+bool AnyPart(const Message& message, bool (*holds)(const Message&)) {
+  if (holds(message)) return true;
   const google::protobuf::Reflection& reflection = *message.GetReflection();
-  const auto* time = message.GetDescriptor()->FindFieldByName("timestamp_ms");
-  if (time != nullptr && (time->containing_oneof() == nullptr ||
-                          reflection.HasField(message, time)))
-    return true;
   std::vector<const google::protobuf::FieldDescriptor*> fields;
   reflection.ListFields(message, &fields);
   for (const auto* field : fields) {
     if (field->message_type() == nullptr) continue;
     if (!field->is_repeated()) {
-      if (HasTime(reflection.GetMessage(message, field))) return true;
+      if (AnyPart(reflection.GetMessage(message, field), holds)) return true;
       continue;
     }
     for (int i = 0; i < reflection.FieldSize(message, field); ++i) {
-      if (HasTime(reflection.GetRepeatedMessage(message, field, i)))
+      if (AnyPart(reflection.GetRepeatedMessage(message, field, i), holds))
         return true;
     }
   }
   return false;
+}
+
+// Whether the message names a position by its time.
+bool HasTime(const Message& message) {
+  const auto* time = message.GetDescriptor()->FindFieldByName("timestamp_ms");
+  return time != nullptr && (time->containing_oneof() == nullptr ||
+                             message.GetReflection()->HasField(message, time));
+}
+
+bool IsError(const Message& message) {
+  return message.GetDescriptor() == v1::Error::descriptor();
+}
+
+// Shortly before the deadline, a broker answers with the parts that it has, and
+// with errors for the others.
+bool IsCutShort(const Message* response, absl::Duration took,
+                absl::Duration timeout) {
+  return response != nullptr && took >= timeout * 0.75 &&
+         AnyPart(*response, IsError);
 }
 
 // Whether the token has expired, and no newer one can be expected.
@@ -209,7 +228,8 @@ absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt) {
 }
 
 absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt,
-                              absl::Duration silence_max) {
+                              absl::Duration silence_max,
+                              const Message* response) {
   if (!channels_.ok()) return channels_.status();
   const absl::Duration begin = clock_.Monotonic();
   const BackoffRange range{options_.backoff_first, options_.backoff_max};
@@ -236,8 +256,15 @@ absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt,
                                       std::min(kConnectFor, left))
             ? Unreachable(endpoint)
             : TryOnce(endpoint, kind, may_wait ? left : silence_max, attempt);
-    if (status.ok()) return status;
     const absl::Duration spent = clock_.Monotonic() - begin;
+    if (status.ok()) {
+      const absl::Duration now_left = options_.request_timeout - spent;
+      if (may_wait || silence_max >= std::min(kLookupSilenceMax, now_left) ||
+          !IsCutShort(response, left - now_left, silence_max))
+        return status;
+      silence_max = kLookupSilenceMax;
+      continue;
+    }
     // Errors from MakeError have a code. "cannot reach" and statuses from gRPC
     // are interpreted as BROKER_NOT_AVAILABLE.
     const bool unreachable = status.code() == absl::StatusCode::kUnavailable &&
@@ -280,18 +307,20 @@ absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt,
 
 absl::Duration NodeCaller::SilenceMaxOf(
     const google::protobuf::Message& request) {
-  return HasTime(request) ? kLookupSilenceMax : kSilenceMax;
+  return AnyPart(request, HasTime) ? kLookupSilenceMax : kSilenceMax;
 }
 
 absl::Status NodeCaller::CallAndReport(CallKind kind,
                                        const google::protobuf::Message& request,
-                                       const Attempt& attempt) {
+                                       const Attempt& attempt,
+                                       const Message* response) {
   const absl::Duration begin = clock_.Monotonic();
   // A write may have taken effect, so it is not sent to another node.
   const absl::Status status =
       Call(kind, attempt,
            kind == CallKind::kRead ? SilenceMaxOf(request)
-                                   : absl::InfiniteDuration());
+                                   : absl::InfiniteDuration(),
+           response);
   if (options_.on_admin_call) {
     options_.on_admin_call(
         {std::string(absl::StripPrefix(rpc::MethodOf(request), "/")), status,

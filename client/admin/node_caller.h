@@ -59,9 +59,12 @@ class NodeCaller {
   // Calls nodes in turn. The response may be a stream, so a silent node gets
   // the whole timeout.
   absl::Status Call(CallKind kind, const Attempt& attempt);
-  // The same, but a node may be silent only for `silence_max` at first.
+  // The same, but a node may be silent only for `silence_max` at first. If
+  // this limit has left errors in the `response` that `attempt` fills, the node
+  // is asked again with more time.
   absl::Status Call(CallKind kind, const Attempt& attempt,
-                    absl::Duration silence_max);
+                    absl::Duration silence_max,
+                    const google::protobuf::Message* response = nullptr);
   // The same on one node. Retries only for a quota or an expired token.
   absl::Status CallAt(const std::string& endpoint, CallKind kind,
                       const Attempt& attempt);
@@ -70,9 +73,10 @@ class NodeCaller {
                       const Attempt& attempt, absl::Duration timeout);
   // Calls the unary method that takes `request`, and reports the result to
   // ClientOptions::on_admin_call.
-  absl::Status CallAndReport(CallKind kind,
-                             const google::protobuf::Message& request,
-                             const Attempt& attempt);
+  absl::Status CallAndReport(
+      CallKind kind, const google::protobuf::Message& request,
+      const Attempt& attempt,
+      const google::protobuf::Message* response = nullptr);
 
  private:
   absl::Status TryOnce(const std::string& endpoint, CallKind kind,

@@ -28,7 +28,8 @@ absl::StatusOr<Response> CallRepeatedly(
         grpc::Status result = (stub.*method)(context, request, &response);
         in_doubt = in_doubt || MayHaveTakenEffect(result);
         return result;
-      });
+      },
+      &response);
   if (kind == CallKind::kWrite && in_doubt && IsAccessRefusal(status)) {
     return MakeError(
         ErrorCode::kRequestTimedOut,

@@ -9,14 +9,17 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <chrono>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "barnabas/v1/groups.grpc.pb.h"
 #include "client/admin/call_token.h"
+#include "client/admin/node_caller.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"
+#include "proto/types/error_proto.h"
 
 namespace barnabas::client {
 namespace {
@@ -43,10 +46,36 @@ class FailingBroker final : public v1::Groups::Service {
     return call < failures_.size() ? failures_[call] : grpc::Status::OK;
   }
 
+  // Returns a partial list if the coordinator needs more time than the call
+  // has. Like a real broker, it waits for most of a short deadline.
+  grpc::Status ListGroups(grpc::ServerContext* context,
+                          const v1::ListGroupsRequest*,
+                          v1::ListGroupsResponse* response) override {
+    const absl::Duration left = absl::FromChrono(
+        context->deadline() - std::chrono::system_clock::now());
+    if (coordinator_answers && left > absl::Seconds(8)) {
+      response->add_groups()->set_group("slow");
+      return grpc::Status::OK;
+    }
+    if (left <= 2 * NodeCaller::kSilenceMax) NodeCaller::Pause(left * 0.8);
+    *response->add_errors() =
+        ToProto(MakeError(ErrorCode::kCoordinatorNotAvailable, "too slow"));
+    return grpc::Status::OK;
+  }
+
+  absl::StatusOr<v1::ListGroupsResponse> List() const {
+    ClientOptions options;
+    options.bootstrap = {endpoint(), other_endpoint};
+    options.request_timeout = absl::Minutes(1);
+    return GroupAdmin::Create(options).value()->ListGroups({});
+  }
+
+  std::string endpoint() const { return absl::StrCat("127.0.0.1:", port_); }
+
   // Sends a reset to the log start, followed by a shift if `shift` is set.
   absl::Status Reset(bool shift, bool dry_run = false) const {
     ClientOptions options;
-    options.bootstrap = {absl::StrCat("127.0.0.1:", port_), other_endpoint};
+    options.bootstrap = {endpoint(), other_endpoint};
     v1::ResetOffsetsRequest request;
     request.set_dry_run(dry_run);
     request.add_resets()->mutable_position()->set_start(true);
@@ -58,6 +87,7 @@ class FailingBroker final : public v1::Groups::Service {
   std::atomic<size_t> with_token = 0;
   // A second bootstrap address, if not empty.
   std::string other_endpoint;
+  std::atomic<bool> coordinator_answers = true;
 
  private:
   const std::vector<grpc::Status> failures_;
@@ -116,6 +146,21 @@ TEST(GroupAdminTest, ADeadBrokerDoesNotEndTheWaitForACoordinator) {
   broker.other_endpoint = absl::StrCat("127.0.0.1:", ntohs(address.sin_port));
   EXPECT_EQ(broker.Reset(/*shift=*/false), absl::OkStatus());
   close(dead);
+}
+
+TEST(GroupAdminTest, AListWaitsForASlowCoordinatorAlsoWithTwoAddresses) {
+  FailingBroker broker({});
+  FailingBroker other({});
+  broker.other_endpoint = other.endpoint();
+  const auto list = broker.List();
+  ASSERT_EQ(list.status(), absl::OkStatus());
+  EXPECT_EQ(list->errors_size(), 0);
+  EXPECT_EQ(list->groups_size(), 1);
+
+  broker.coordinator_answers = other.coordinator_answers = false;
+  const auto partial = broker.List();
+  ASSERT_EQ(partial.status(), absl::OkStatus());
+  EXPECT_EQ(partial->errors_size(), 1);
 }
 
 TEST(GroupAdminTest, AQuotaAndAnExpiredTokenAreRetriedButNoRefusal) {
