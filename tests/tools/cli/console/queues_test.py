@@ -117,7 +117,8 @@ class QueuesTest(dev_cluster.ClusterTest):
             self.page.see(state, 'header [role=status]')
         for route in {'view': 'overview'}, {'view': 'topic', 'topic': 'fresh'}:
             self.page.go(**route)
-            self.page.see('mailer')
+            # The message of the last change also has the name.
+            self.page.find('td a', 'mailer')
             self.assertRegex(self.page.text(), r'mailer\s+waiting\s+7\s')
         self.page.go(view='topic', topic='fresh', tab='settings')
         self.page.press('Delete topic')
