@@ -1,6 +1,7 @@
 #include "client/admin/node_caller.h"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -228,8 +229,7 @@ absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt) {
 }
 
 absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt,
-                              absl::Duration silence_max,
-                              const Message* response) {
+                              absl::Duration silence_max, Message* response) {
   if (!channels_.ok()) return channels_.status();
   const absl::Duration begin = clock_.Monotonic();
   const BackoffRange range{options_.backoff_first, options_.backoff_max};
@@ -259,11 +259,11 @@ absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt,
     const absl::Duration spent = clock_.Monotonic() - begin;
     if (status.ok()) {
       const absl::Duration now_left = options_.request_timeout - spent;
-      if (may_wait || silence_max >= std::min(kLookupSilenceMax, now_left) ||
-          !IsCutShort(response, left - now_left, silence_max))
-        return status;
-      silence_max = kLookupSilenceMax;
-      continue;
+      const absl::Duration longer = std::min(kLookupSilenceMax, now_left);
+      if (!may_wait && longer > silence_max &&
+          IsCutShort(response, left - now_left, silence_max))
+        AskAgain(endpoint, longer, attempt, response);
+      return status;
     }
     // Errors from MakeError have a code. "cannot reach" and statuses from gRPC
     // are interpreted as BROKER_NOT_AVAILABLE.
@@ -305,6 +305,18 @@ absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt,
   }
 }
 
+void NodeCaller::AskAgain(const std::string& endpoint, absl::Duration timeout,
+                          const Attempt& attempt, Message* response) {
+  const std::unique_ptr<Message> partial(response->New());
+  partial->CopyFrom(*response);
+  const absl::Status status =
+      TryOnce(endpoint, CallKind::kRead, timeout, attempt);
+  if (status.ok()) return;
+  SelectNextNode(endpoint, status);
+  // Its errors tell the caller that parts are missing.
+  response->CopyFrom(*partial);
+}
+
 absl::Duration NodeCaller::SilenceMaxOf(
     const google::protobuf::Message& request) {
   return AnyPart(request, HasTime) ? kLookupSilenceMax : kSilenceMax;
@@ -313,7 +325,7 @@ absl::Duration NodeCaller::SilenceMaxOf(
 absl::Status NodeCaller::CallAndReport(CallKind kind,
                                        const google::protobuf::Message& request,
                                        const Attempt& attempt,
-                                       const Message* response) {
+                                       Message* response) {
   const absl::Duration begin = clock_.Monotonic();
   // A write may have taken effect, so it is not sent to another node.
   const absl::Status status =

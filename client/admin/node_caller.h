@@ -64,7 +64,7 @@ class NodeCaller {
   // is asked again with more time.
   absl::Status Call(CallKind kind, const Attempt& attempt,
                     absl::Duration silence_max,
-                    const google::protobuf::Message* response = nullptr);
+                    google::protobuf::Message* response = nullptr);
   // The same on one node. Retries only for a quota or an expired token.
   absl::Status CallAt(const std::string& endpoint, CallKind kind,
                       const Attempt& attempt);
@@ -73,14 +73,17 @@ class NodeCaller {
                       const Attempt& attempt, absl::Duration timeout);
   // Calls the unary method that takes `request`, and reports the result to
   // ClientOptions::on_admin_call.
-  absl::Status CallAndReport(
-      CallKind kind, const google::protobuf::Message& request,
-      const Attempt& attempt,
-      const google::protobuf::Message* response = nullptr);
+  absl::Status CallAndReport(CallKind kind,
+                             const google::protobuf::Message& request,
+                             const Attempt& attempt,
+                             google::protobuf::Message* response = nullptr);
 
  private:
   absl::Status TryOnce(const std::string& endpoint, CallKind kind,
                        absl::Duration timeout, const Attempt& attempt);
+  // Replaces a partial `response`, unless this attempt fails.
+  void AskAgain(const std::string& endpoint, absl::Duration timeout,
+                const Attempt& attempt, google::protobuf::Message* response);
   std::string Current();
   // Continues with the node in the hint, or the next one.
   void SelectNextNode(const std::string& endpoint, const absl::Status& status);

@@ -53,6 +53,8 @@ class FailingBroker final : public v1::Groups::Service {
                           v1::ListGroupsResponse* response) override {
     const absl::Duration left = absl::FromChrono(
         context->deadline() - std::chrono::system_clock::now());
+    if (fails_with_more_time && left > 2 * NodeCaller::kSilenceMax)
+      return {grpc::StatusCode::UNAVAILABLE, "connection reset"};
     if (coordinator_answers && left > absl::Seconds(8)) {
       response->add_groups()->set_group("slow");
       return grpc::Status::OK;
@@ -88,6 +90,7 @@ class FailingBroker final : public v1::Groups::Service {
   // A second bootstrap address, if not empty.
   std::string other_endpoint;
   std::atomic<bool> coordinator_answers = true;
+  std::atomic<bool> fails_with_more_time = false;
 
  private:
   const std::vector<grpc::Status> failures_;
@@ -161,6 +164,16 @@ TEST(GroupAdminTest, AListWaitsForASlowCoordinatorAlsoWithTwoAddresses) {
   const auto partial = broker.List();
   ASSERT_EQ(partial.status(), absl::OkStatus());
   EXPECT_EQ(partial->errors_size(), 1);
+}
+
+TEST(GroupAdminTest, APartialListIsKeptIfTheLongerAttemptFails) {
+  FailingBroker broker({});
+  FailingBroker other({});
+  broker.other_endpoint = other.endpoint();
+  broker.fails_with_more_time = other.fails_with_more_time = true;
+  const auto list = broker.List();
+  ASSERT_EQ(list.status(), absl::OkStatus());
+  EXPECT_EQ(list->errors_size(), 1);
 }
 
 TEST(GroupAdminTest, AQuotaAndAnExpiredTokenAreRetriedButNoRefusal) {
