@@ -65,7 +65,13 @@ class ShareTest(KafkaTest):
             return not any(map(totals.get, ('backlog', 'leased', 'delayed',
                                             'dead'))) and not any(
                 each.get('error') for each in partitions) and totals
-        return wait_for(f'the end of {queue}', finished)
+        try:
+            return wait_for(f'the end of {queue}', finished)
+        except AssertionError as error:
+            state = run(f'barnabas queue describe {queue} -p -m --records 20',
+                        check=False)
+            raise AssertionError(
+                f'{error}\n{state.stdout}{state.stderr}') from None
 
     def test_each_client_accepts_releases_and_rejects(self):
         topic = self.create_topic('job-results')
