@@ -152,6 +152,12 @@ class ShareTest(KafkaTest):
         run(f'barnabas dev kill {leader}')
         self.addCleanup(run, f'barnabas dev resume {leader}')
         await_work_of_all(0)
+        # When franz-go joins a new coordinator, it discards the records of its
+        # open fetches. Their leases end with its sessions.
+        for client, worker in zip(libraries, list(workers), strict=True):
+            if client == 'franz-go':
+                worker.finish()
+                workers.append(self.work(client, topic, topic, records_max=5))
         self.assertEqual(len(values), self.await_end(topic)['accepted'])
         # A worker may not have got the answer to an acceptance that was stored.
         deliveries = [each for worker in workers
