@@ -59,9 +59,9 @@ class NodeCaller {
   // Calls nodes in turn. The response may be a stream, so a silent node gets
   // the whole timeout.
   absl::Status Call(CallKind kind, const Attempt& attempt);
-  // The same, but a node may be silent only for `silence_max` at first. If
-  // this limit has left errors in the `response` that `attempt` fills, the node
-  // is asked again with more time.
+  // Calls nodes in turn, and at first waits only `silence_max` for each one.
+  // `response` is the message that `attempt` fills. If a node answers only in
+  // part within that time, it is asked once more with a longer timeout.
   absl::Status Call(CallKind kind, const Attempt& attempt,
                     absl::Duration silence_max,
                     google::protobuf::Message* response = nullptr);
