@@ -27,6 +27,28 @@ _CHANNEL_OPTIONS = [
 ]
 
 
+def _hold_thread(channel: grpc.Channel, calls: Collection[Any],
+                 gate: threading.Lock, deadline: float) -> None:
+    """Keeps the polling thread of a channel in a callback until `gate` opens.
+
+    The callback belongs to a call that has expired before it could be sent.
+    """
+    held = threading.Event()
+
+    def hold() -> None:
+        held.set()
+        with gate:
+            pass
+    while True:
+        expired = channel.unary_unary('/none/none').future(b'', timeout=-1)
+        # It refuses the callback if the thread has ended the call already.
+        if expired.add_callback(hold):
+            held.wait(deadline - time.monotonic())
+            return
+        if time.monotonic() >= deadline or all(call.done() for call in calls):
+            return
+
+
 class Channels:
     """Thread-safe. A channel with old credentials finishes its calls."""
 
@@ -37,6 +59,8 @@ class Channels:
         agent = urllib.parse.quote(client_name, string.punctuation + ' ')
         self._options = [*_CHANNEL_OPTIONS, ('grpc.primary_user_agent', agent)]
         self._lock = threading.Lock()
+        # It is locked from `stop_polling` until `resume`.
+        self._gate: threading.Lock | None = None
         self._closed = False
         self._current: dict[str, grpc.Channel] = {}
         # All open channels. Weak references do not keep old responses alive.
@@ -83,9 +107,11 @@ class Channels:
         for channel in channels:
             channel.close()
 
-    def suspend(self, deadline: float) -> bool:
-        """Keeps the lock until `resume`. Returns whether all is closed."""
+    def suspend(self) -> None:
+        """Keeps the lock until `resume`. The next two methods need it."""
         self._lock.acquire()
+
+    def close_if_idle(self, deadline: float) -> bool:
         calls = [call for calls in self._calls.values() for call in calls]
         for call in calls:
             # A stream has no deadline.
@@ -101,7 +127,17 @@ class Channels:
             channel.close()
         return True
 
+    def stop_polling(self, deadline: float) -> None:
+        gate = threading.Lock()
+        gate.acquire()
+        self._gate = gate
+        for channel, calls in self._calls.items():
+            _hold_thread(channel, calls, gate, deadline)
+
     def resume(self) -> None:
+        if self._gate:
+            self._gate.release()
+            self._gate = None
         self._lock.release()
 
     def _open(self, address: str) -> grpc.Channel:

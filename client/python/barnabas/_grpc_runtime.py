@@ -6,6 +6,11 @@ its parent and has no timer thread, so calls hang. It is safe only if no channel
 was open and gRPC does not use epoll. This module therefore selects poll, closes
 idle channels before such a fork, and refuses to open channels in the child if
 one was busy.
+
+A thread of grpcio polls for the calls of each channel, and the core points to
+its stack meanwhile. A child reuses that stack, so it may crash when the core
+ends the inherited calls. grpcio stops these threads for a fork only if
+GRPC_ENABLE_FORK_SUPPORT is set. Without the variable, this module stops them.
 """
 
 import contextlib
@@ -42,8 +47,14 @@ _FORKS_UNSAFELY = hasattr(os, 'fork') and not (
 
 class Suspendable(Protocol):
 
-    def suspend(self, deadline: float) -> bool:
-        """Blocks new calls. Returns whether it has closed all channels."""
+    def suspend(self) -> None:
+        """Blocks new calls."""
+
+    def close_if_idle(self, deadline: float) -> bool:
+        """Waits for running calls. Returns whether all channels are closed."""
+
+    def stop_polling(self, deadline: float) -> None:
+        """Blocks the threads that poll for running calls."""
 
     def resume(self) -> None:
         """Permits calls again."""
@@ -123,13 +134,20 @@ def _has_core_threads() -> bool:
     return False
 
 
+def _suspend_users() -> list[Suspendable]:
+    users = list(_users)
+    for user in users:
+        user.suspend()
+        _suspended.append(user)
+    return users
+
+
 def _before_fork() -> None:
     global _busy_at_fork
     deadline = time.monotonic() + _CALLS_WAIT_S
     _busy_at_fork = False
-    for user in list(_users):
-        _busy_at_fork |= not user.suspend(deadline)
-        _suspended.append(user)
+    for user in _suspend_users():
+        _busy_at_fork |= not user.close_if_idle(deadline)
     # The core of gRPC ends in the background, after its last channel.
     deadline = time.monotonic() + _THREADS_WAIT_S
     while (_used and not _busy_at_fork and time.monotonic() < deadline and
@@ -137,20 +155,35 @@ def _before_fork() -> None:
         time.sleep(0.002)
 
 
+def _stop_polling() -> None:
+    deadline = time.monotonic() + _CALLS_WAIT_S
+    for user in _suspend_users():
+        user.stop_polling(deadline)
+
+
 def _after_fork_in_parent() -> None:
     while _suspended:
         _suspended.pop().resume()
+
+
+def _forget_users() -> None:
+    """A child does not have the threads of the inherited channels."""
+    _after_fork_in_parent()
+    _users.clear()
 
 
 def _after_fork_in_child() -> None:
     global _unusable, _inherited
     _unusable |= _busy_at_fork
     _inherited = _used
-    _after_fork_in_parent()
-    _users.clear()
+    _forget_users()
 
 
 if _FORKS_UNSAFELY:
     os.register_at_fork(before=_before_fork,
                         after_in_parent=_after_fork_in_parent,
                         after_in_child=_after_fork_in_child)
+elif hasattr(os, 'fork') and 'GRPC_ENABLE_FORK_SUPPORT' not in os.environ:
+    os.register_at_fork(before=_stop_polling,
+                        after_in_parent=_after_fork_in_parent,
+                        after_in_child=_forget_users)

@@ -127,6 +127,33 @@ class ProcessTest(unittest.TestCase):
                              else 'after this fork.*spawn')
         self.assertEqual(IS_NEW, 'child' in stored_values(self.name))
 
+    def test_no_thread_of_new_grpcio_polls_during_a_fork(self):
+        # The hook that was registered first runs last.
+        done = self.run_program('''
+            with Producer(ADDRESS) as producer:
+                producer.send(NAME, 'a')
+            with Consumer(ADDRESS, NAME, group=NAME,
+                          on_lost=sys.exit) as consumer:
+                for record in consumer.records(limit=1):
+                    for _ in range(3):
+                        in_child(consumer.close)
+                    consumer.commit()
+            ''', first=textwrap.dedent('''
+            import os, sys, traceback
+
+            def print_threads():
+                for frame in sys._current_frames().values():
+                    stack = traceback.extract_stack(frame)
+                    if any(each.name == 'hold' for each in stack):
+                        print('held', flush=True)
+                    elif 'next_call_event' in stack[-1].line:
+                        print('polls', flush=True)
+            os.register_at_fork(before=print_threads)
+            '''))
+        # A child of an earlier grpcio does not end the inherited calls.
+        self.assertEqual({'held' if IS_NEW else 'polls'},
+                         set(done.stdout.split()))
+
     def test_records_are_sent_when_a_program_or_worker_ends(self):
         done = self.run_program('''
             def send(value):
