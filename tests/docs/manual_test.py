@@ -131,6 +131,8 @@ class ManualTest(unittest.TestCase):
                 # These two pages start their clusters themselves.
                 if page not in (README, TUTORIAL):
                     run('barnabas dev start --brokers 3')
+                    # Other programs may have filled most of this disk.
+                    run('barnabas config set cluster balance.disk.percent=99')
                 pages.follow(text_of(page))
             print(f'{page}: {time.monotonic() - begin:.1f} s', flush=True)
 

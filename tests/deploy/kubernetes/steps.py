@@ -368,7 +368,9 @@ class Installation:
     def scaling(self):
         barnabas = self._namespace.barnabas
         barnabas('topic', 'create', 'idle', '-p', '5', '-r', '2')
-        barnabas('config', 'set', 'cluster', 'balance.stable.ms=5s')
+        # The volumes share the node's disk, which may be nearly full.
+        barnabas('config', 'set', 'cluster', 'balance.stable.ms=5s',
+                 'balance.disk.percent=99')
         self._follow('Add a broker')
 
         def shares(topic):
@@ -380,7 +382,8 @@ class Installation:
         self._follow('Remove a broker')
         wait_for('the removal of both brokers', lambda: len(
             barnabas('broker', 'list')['brokers']) == 3, TIMEOUT_S)
-        barnabas('config', 'unset', 'cluster', 'balance.stable.ms')
+        barnabas('config', 'unset', 'cluster', 'balance.stable.ms',
+                 'balance.disk.percent')
         barnabas('topic', 'delete', 'idle', '--yes')
         for partition in self._partitions():
             assert sorted(partition['replicas']) == [100, 101, 102], partition
