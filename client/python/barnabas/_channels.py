@@ -28,8 +28,8 @@ _CHANNEL_OPTIONS = [
 
 
 def _hold_thread(channel: grpc.Channel, calls: Collection[Any],
-                 gate: threading.Lock, deadline: float) -> None:
-    """Keeps the polling thread of a channel in a callback until `gate` opens.
+                 released: threading.Event, deadline: float) -> None:
+    """Keeps the polling thread of a channel in a callback until `released`.
 
     The callback belongs to a call that has expired before it could be sent.
     """
@@ -37,8 +37,7 @@ def _hold_thread(channel: grpc.Channel, calls: Collection[Any],
 
     def hold() -> None:
         held.set()
-        with gate:
-            pass
+        released.wait()
     while True:
         expired = channel.unary_unary('/none/none').future(b'', timeout=-1)
         # It refuses the callback if the thread has ended the call already.
@@ -59,8 +58,6 @@ class Channels:
         agent = urllib.parse.quote(client_name, string.punctuation + ' ')
         self._options = [*_CHANNEL_OPTIONS, ('grpc.primary_user_agent', agent)]
         self._lock = threading.Lock()
-        # It is locked from `stop_polling` until `resume`.
-        self._gate: threading.Lock | None = None
         self._closed = False
         self._current: dict[str, grpc.Channel] = {}
         # All open channels. Weak references do not keep old responses alive.
@@ -107,9 +104,9 @@ class Channels:
         for channel in channels:
             channel.close()
 
-    def suspend(self) -> None:
+    def suspend(self, deadline: float) -> bool:
         """Keeps the lock until `resume`. The next two methods need it."""
-        self._lock.acquire()
+        return self._lock.acquire(timeout=max(deadline - time.monotonic(), 0))
 
     def close_if_idle(self, deadline: float) -> bool:
         calls = [call for calls in self._calls.values() for call in calls]
@@ -127,17 +124,11 @@ class Channels:
             channel.close()
         return True
 
-    def stop_polling(self, deadline: float) -> None:
-        gate = threading.Lock()
-        gate.acquire()
-        self._gate = gate
+    def stop_polling(self, released: threading.Event, deadline: float) -> None:
         for channel, calls in self._calls.items():
-            _hold_thread(channel, calls, gate, deadline)
+            _hold_thread(channel, calls, released, deadline)
 
     def resume(self) -> None:
-        if self._gate:
-            self._gate.release()
-            self._gate = None
         self._lock.release()
 
     def _open(self, address: str) -> grpc.Channel:

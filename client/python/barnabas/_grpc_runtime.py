@@ -19,6 +19,7 @@ import os
 import pathlib
 import re
 import sys
+import threading
 import time
 import weakref
 from typing import Protocol
@@ -27,10 +28,13 @@ import grpc
 
 from ._error_code import ErrorCode
 from ._errors import Error
+from ._process import start_thread
 
 # How long a fork waits for running calls, and then for the threads of gRPC.
 _CALLS_WAIT_S = 2.0
 _THREADS_WAIT_S = 1.0
+# Clients continue after this time if a signal has ended the hook after a fork.
+_FORK_WAIT_S = 5.0
 # Under gevent, each channel with a call occupies a thread of the hub's pool.
 _GEVENT_THREADS = 128
 # Linux shortens these names. The executors are alone for a moment, until the
@@ -47,21 +51,32 @@ _FORKS_UNSAFELY = hasattr(os, 'fork') and not (
 
 class Suspendable(Protocol):
 
-    def suspend(self) -> None:
-        """Blocks new calls."""
+    def suspend(self, deadline: float) -> bool:
+        """Blocks new calls, and returns whether that was possible in time.
+
+        A signal handler may fork while its thread starts a call.
+        """
 
     def close_if_idle(self, deadline: float) -> bool:
         """Waits for running calls. Returns whether all channels are closed."""
 
-    def stop_polling(self, deadline: float) -> None:
+    def stop_polling(self, released: threading.Event, deadline: float) -> None:
         """Blocks the threads that poll for running calls."""
 
     def resume(self) -> None:
         """Permits calls again."""
 
 
+class _Fork(threading.local):
+    """The present fork of a thread. Several threads may fork at once."""
+
+    def __init__(self) -> None:
+        self.suspended: list[Suspendable] = []
+        self.done = threading.Event()
+
+
+_fork = _Fork()
 _users: weakref.WeakSet[Suspendable] = weakref.WeakSet()
-_suspended: list[Suspendable] = []
 _used = False
 _busy_at_fork = False
 # In a child process: the parent had a call, or had used gRPC at all.
@@ -134,20 +149,16 @@ def _has_core_threads() -> bool:
     return False
 
 
-def _suspend_users() -> list[Suspendable]:
-    users = list(_users)
-    for user in users:
-        user.suspend()
-        _suspended.append(user)
-    return users
-
-
 def _before_fork() -> None:
     global _busy_at_fork
     deadline = time.monotonic() + _CALLS_WAIT_S
     _busy_at_fork = False
-    for user in _suspend_users():
-        _busy_at_fork |= not user.close_if_idle(deadline)
+    for user in list(_users):
+        if user.suspend(deadline):
+            _fork.suspended.append(user)
+            _busy_at_fork |= not user.close_if_idle(deadline)
+        else:
+            _busy_at_fork = True
     # The core of gRPC ends in the background, after its last channel.
     deadline = time.monotonic() + _THREADS_WAIT_S
     while (_used and not _busy_at_fork and time.monotonic() < deadline and
@@ -156,34 +167,47 @@ def _before_fork() -> None:
 
 
 def _stop_polling() -> None:
+    """A new thread does the work, because no signal interrupts it."""
     deadline = time.monotonic() + _CALLS_WAIT_S
-    for user in _suspend_users():
-        user.stop_polling(deadline)
+    suspended = _fork.suspended = []
+    done = _fork.done = threading.Event()
+    stopped, released = threading.Event(), threading.Event()
+
+    def stop_until_done() -> None:
+        try:
+            for user in list(_users):
+                if user.suspend(deadline):
+                    suspended.append(user)
+                    user.stop_polling(released, deadline)
+            stopped.set()
+            done.wait(_FORK_WAIT_S)
+        finally:
+            stopped.set()
+            released.set()
+            _resume(suspended)
+    if _users:
+        start_thread('fork', stop_until_done)
+        stopped.wait(_CALLS_WAIT_S)
 
 
-def _after_fork_in_parent() -> None:
-    while _suspended:
-        _suspended.pop().resume()
-
-
-def _forget_users() -> None:
-    """A child does not have the threads of the inherited channels."""
-    _after_fork_in_parent()
-    _users.clear()
+def _resume(suspended: list[Suspendable]) -> None:
+    while suspended:
+        suspended.pop().resume()
 
 
 def _after_fork_in_child() -> None:
     global _unusable, _inherited
     _unusable |= _busy_at_fork
-    _inherited = _used
-    _forget_users()
+    _inherited = _used and _FORKS_UNSAFELY
+    _resume(_fork.suspended)
+    _users.clear()
 
 
 if _FORKS_UNSAFELY:
     os.register_at_fork(before=_before_fork,
-                        after_in_parent=_after_fork_in_parent,
+                        after_in_parent=lambda: _resume(_fork.suspended),
                         after_in_child=_after_fork_in_child)
 elif hasattr(os, 'fork') and 'GRPC_ENABLE_FORK_SUPPORT' not in os.environ:
     os.register_at_fork(before=_stop_polling,
-                        after_in_parent=_after_fork_in_parent,
-                        after_in_child=_forget_users)
+                        after_in_parent=lambda: _fork.done.set(),
+                        after_in_child=_after_fork_in_child)

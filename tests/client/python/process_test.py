@@ -154,6 +154,39 @@ class ProcessTest(unittest.TestCase):
         self.assertEqual({'held' if IS_NEW else 'polls'},
                          set(done.stdout.split()))
 
+    def test_clients_continue_after_forks_of_threads_and_signal_handlers(self):
+        self.run_program('''
+            import signal
+
+            def fork(*_):
+                if not (child := os.fork()):
+                    os._exit(0)
+                os.waitpid(child, 0)
+
+            def interrupted(channel):
+                signal.raise_signal(signal.SIGUSR1)
+                return channel.unary_unary('/none/none').future(b'')
+            signal.signal(signal.SIGUSR1, fork)
+            admins = [Admin(ADDRESS) for _ in range(3)]
+            for admin in admins:
+                admin.list_topics()
+            next(iter(_grpc_runtime._users)).start(ADDRESS, interrupted)
+            with Producer(ADDRESS) as producer:
+                producer.send(NAME, 'a')
+            with Consumer(ADDRESS, NAME, group=NAME,
+                          on_lost=sys.exit) as consumer:
+                for record in consumer.records(limit=1):
+                    threads = [threading.Thread(
+                        target=lambda: [fork() for _ in range(10)])
+                        for _ in range(4)]
+                    for thread in threads:
+                        thread.start()
+                    for thread in threads:
+                        thread.join()
+                    consumer.commit()
+            assert all(NAME in admin.list_topics() for admin in admins)
+            ''', first='from barnabas import _grpc_runtime')
+
     def test_records_are_sent_when_a_program_or_worker_ends(self):
         done = self.run_program('''
             def send(value):
