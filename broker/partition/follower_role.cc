@@ -196,8 +196,7 @@ void FollowerRole::Truncate(const internal::v1::LogDivergence& divergence) {
       manifest->end >= facts.log_start)
     return RestartAtRemoteEnd(facts.log_start);
   LowerHighWatermark(end);
-  ChangeLog([owner = owner_, end, from, cause](log::PartitionLog* log) {
-    if (!cause.empty()) RETURN_IF_ERROR(owner->KeepBatches(*log, from, cause));
+  RemoveRecords(from, cause, [end](log::PartitionLog* log) {
     // The log may begin above `end` after an unclean election.
     return end < log->facts().log_start ? log->Restart(end, Offset(0))
                                         : log->TruncateSuffix(end);
@@ -268,14 +267,13 @@ void FollowerRole::RestartAtRemoteEnd(Offset least) {
             << begin << " on, because the object store has the earlier records";
   // After an error, the log may be empty at its former start.
   LowerHighWatermark(std::min(log_->facts().log_start, begin));
-  ChangeLog([owner = owner_, begin, from, removal,
-             producers = permit->offset.has_value()
-                             ? permit->producers
-                             : manifest->producers](log::PartitionLog* log) {
-    if (removal == replica::Removal::kSetAside)
-      RETURN_IF_ERROR(owner->KeepBatches(
-          *log, from,
-          "neither the leader nor the object store has these records"));
+  const std::string cause =
+      removal == replica::Removal::kSetAside
+          ? "neither the leader nor the object store has these records"
+          : "";
+  const auto& producers =
+      permit->offset.has_value() ? permit->producers : manifest->producers;
+  RemoveRecords(from, cause, [begin, producers](log::PartitionLog* log) {
     return log->RestartWith(begin, producers);
   });
 }
@@ -321,8 +319,30 @@ void FollowerRole::Restart(const internal::v1::RestartLog& restart) {
       << " are trimmed, expired or uncommitted";
   checked_start_ = std::min(checked_start_, begin);
   LowerHighWatermark(begin);
-  ChangeLog([begin, floor](log::PartitionLog* log) {
+  RemoveRecords(begin, /*cause=*/"", [begin, floor](log::PartitionLog* log) {
     return log->Restart(begin, floor);
+  });
+}
+
+void FollowerRole::RemoveRecords(Offset from, const std::string& cause,
+                                 LogSyncer::Work work) {
+  ChangeLog([owner = owner_, from, cause,
+             work = std::move(work)](log::PartitionLog* log) mutable {
+    absl::Status status;
+    if (!cause.empty()) status = owner->KeepBatches(*log, from, cause);
+    if (status.ok()) status = work(log);
+    if (CodeOf(status) != ErrorCode::kCorruptRecord &&
+        CodeOf(status) != ErrorCode::kCorruptLog)
+      return status;
+    // The damage would be in the way at each attempt.
+    std::string message(status.message());
+    if (!cause.empty()) {
+      absl::StrAppend(&message, "; the records from offset ", from.value(),
+                      " on may have been committed: ", cause);
+    }
+    status = MakeError(ErrorCode::kCorruptLog, message, HintOf(status));
+    owner->OnLogFailed(status);
+    return status;
   });
 }
 

@@ -91,7 +91,7 @@ class FollowerRole final : private CopyEvents {
     virtual absl::Status ContinueFromSetAside(log::PartitionLog* log) const = 0;
     // Has the whole log set aside and replaced by an empty one.
     virtual void ReplaceLog(const absl::Status& why) = 0;
-    // The log accepts no more batches.
+    // The log accepts no more batches, or is damaged. Call it on any thread.
     virtual void OnLogFailed(const absl::Status& why) = 0;
     virtual bool IsCompacted() const = 0;
     virtual RemoteTier& tier() const = 0;
@@ -151,6 +151,10 @@ class FollowerRole final : private CopyEvents {
   replica::Removal DecideFrom(Offset begin) const;
   // Keeps the log and asks the controller to compare the logs.
   void Refuse(Offset begin);
+  // Like ChangeLog, for work that removes records. With a `cause`, those from
+  // `from` on are set aside first. Reports damage that prevents this.
+  void RemoveRecords(Offset from, const std::string& cause,
+                     LogSyncer::Work work);
   // Runs `work` on a worker, then compares again.
   void ChangeLog(LogSyncer::Work work);
   void Append(const CopiedBatches& batches);
