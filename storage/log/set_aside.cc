@@ -96,13 +96,15 @@ absl::StatusOr<int64_t> ContinueFrom(env::FileSystem* files,
                                      PartitionLog* log) {
   const PartitionLog::Facts facts = log->facts();
   ASSIGN_OR_RETURN(const LogFiles listing, ListLogFiles(files, entry));
-  // Without a tombstone, the log would keep the records that it deletes.
   const absl::StatusOr<std::optional<Offset>> floor =
       ReadOffsetFile(files, entry, kTombstoneFloorFileName);
-  if (!floor.ok() || floor->value_or(Offset(0)) > facts.log_end ||
-      !HasLastRecord(files, entry, listing.segments, facts)) {
+  if (!floor.ok() || !HasLastRecord(files, entry, listing.segments, facts))
     return 0;
-  }
+  // Without a tombstone, the log would keep the records that it deletes. Below
+  // its own floor, the log has no such records.
+  const bool may_miss_tombstones =
+      floor->value_or(Offset(0)) >
+      std::max(facts.log_end, facts.tombstone_floor);
   const absl::StatusOr<EntryPlace> next =
       FindInEntry(files, entry, listing.segments, facts.log_end);
   if (!next.ok()) return 0;
@@ -121,6 +123,9 @@ absl::StatusOr<int64_t> ContinueFrom(env::FileSystem* files,
         header.leader_epoch < now.last_epoch) {
       break;
     }
+    if (may_miss_tombstones &&
+        header.record_count != Distance(now.log_end, header.NextOffset()))
+      break;
     RETURN_IF_ERROR(log->AppendAsFollower(
         {.header = header, .slices = {&batch->bytes, 1}}));
     bytes += header.SizeBytes();
