@@ -89,6 +89,13 @@ bool HasLastRecord(env::FileSystem* files, const std::string& entry,
   return header.ok() && header->leader_epoch == facts.last_epoch;
 }
 
+bool IsCompactedUpTo(env::FileSystem* files, const std::string& entry,
+                     Offset end) {
+  const absl::StatusOr<std::optional<Offset>> clean_end =
+      ReadOffsetFile(files, entry, kCleanEndFileName);
+  return clean_end.ok() && clean_end->value_or(Offset(0)) >= end;
+}
+
 }  // namespace
 
 absl::StatusOr<int64_t> ContinueFrom(env::FileSystem* files,
@@ -105,6 +112,13 @@ absl::StatusOr<int64_t> ContinueFrom(env::FileSystem* files,
   const bool may_miss_tombstones =
       floor->value_or(Offset(0)) >
       std::max(facts.log_end, facts.tombstone_floor);
+  // The leader may have removed tombstones and markers that the entry's records
+  // need. Only compaction of the entry proves that it has no deleted keys.
+  const bool less_compacted =
+      facts.tombstone_floor >
+      std::max(facts.log_end, floor->value_or(Offset(0)));
+  if (less_compacted && !IsCompactedUpTo(files, entry, facts.tombstone_floor))
+    return 0;
   const absl::StatusOr<EntryPlace> next =
       FindInEntry(files, entry, listing.segments, facts.log_end);
   if (!next.ok()) return 0;
@@ -126,6 +140,7 @@ absl::StatusOr<int64_t> ContinueFrom(env::FileSystem* files,
     if (may_miss_tombstones &&
         header.record_count != Distance(now.log_end, header.NextOffset()))
       break;
+    if (less_compacted && header.InTransaction() && !header.IsMarker()) break;
     RETURN_IF_ERROR(log->AppendAsFollower(
         {.header = header, .slices = {&batch->bytes, 1}}));
     bytes += header.SizeBytes();

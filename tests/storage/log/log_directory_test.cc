@@ -12,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/text.h"
+#include "proto/types/transactions.h"
 #include "proto/types/units.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/format.h"
@@ -410,6 +411,42 @@ TEST_F(LogDirectoryTest, ALogContinuesFromAnEntryUnlessItMissesTombstones) {
     ASSERT_OK(append(*log));
     ASSERT_OK(directory->ContinueFromSetAside(key, log.get()));
     EXPECT_EQ(log->facts().log_end, Offset(floor == 250 ? 300 : 200));
+  }
+}
+
+TEST_F(LogDirectoryTest, ALogTakesNothingThatNeedsARemovedTombstoneOrMarker) {
+  ASSERT_OK_AND_ASSIGN(const auto directory, Open());
+  const std::string plain = support::SimpleBatch(100, clock_.WallMs());
+  std::string transactional = support::SimpleBatch(
+      100, clock_.WallMs(),
+      {ProducerId(kTransactionalProducersBegin), ProducerEpoch(0), 0});
+  record::BatchHeader header = support::HeaderOf(transactional);
+  header.attributes |= 1 << 4;
+  support::Reseal(header, &transactional);
+  const auto copy = [](PartitionLog& log, const std::string& batch) {
+    const std::string stored =
+        support::Stored(batch, log.facts().log_end, LeaderEpoch(0));
+    const std::string_view bytes = stored;
+    return log.AppendAsFollower({support::HeaderOf(stored), {&bytes, 1}});
+  };
+  // The entry's clean end and floor, and the end of the log that continues.
+  const int32_t cases[][3] = {{249, 0, 100}, {250, 0, 200}, {0, 250, 300}};
+  for (const auto& [clean_end, floor, end] : cases) {
+    const TopicPartition key = Partition(1, end);
+    ASSERT_OK_AND_ASSIGN(const auto old, directory->OpenLog(key, "t", {}));
+    for (const std::string& batch : {plain, plain, transactional})
+      ASSERT_OK(copy(*old, batch));
+    ASSERT_OK(old->Close());
+    ASSERT_OK_AND_ASSIGN(const std::string entry, directory->SetAside(key));
+    ASSERT_OK(
+        WriteOffsetFile(&files_, entry, kCleanEndFileName, Offset(clean_end)));
+    ASSERT_OK(WriteOffsetFile(&files_, entry, kTombstoneFloorFileName,
+                              Offset(floor)));
+    ASSERT_OK_AND_ASSIGN(const auto log, directory->OpenLog(key, "t", {}));
+    ASSERT_OK(log->Restart(Offset(0), Offset(250)));
+    ASSERT_OK(copy(*log, plain));
+    ASSERT_OK(directory->ContinueFromSetAside(key, log.get()));
+    EXPECT_EQ(log->facts().log_end, Offset(end));
   }
 }
 
