@@ -97,10 +97,13 @@ void FollowerRole::Compare() {
   }
   if (blocked_at_ == facts.log_end && wanted_ != nullptr) {
     copy_ = std::exchange(wanted_, nullptr);
-    return ChangeLog([owner = owner_, copy = copy_](log::PartitionLog*) {
-      ASSIGN_OR_RETURN(
-          *copy->mutable_encoded(),
-          owner->ReadIntact({Offset(copy->begin()), Offset(copy->end())}));
+    return ChangeLog([owner = owner_, copy = copy_,
+                      attempt = copies_read_++](log::PartitionLog* log) {
+      const OffsetRange range{Offset(copy->begin()), Offset(copy->end())};
+      ASSIGN_OR_RETURN(*copy->mutable_encoded(),
+                       range.begin < log->facts().log_end
+                           ? owner->ReadIntact(range)
+                           : owner->ReadSetAside(range, attempt));
       return absl::OkStatus();
     });
   }
@@ -543,8 +546,10 @@ void FollowerRole::OnDisconnected(uint64_t session, const absl::Status& why) {
   }
   // The leader checks whether its disk or the network has damaged the batch.
   if (CodeOf(why) == ErrorCode::kCorruptRecord) {
-    if (held_.empty()) return OnDamagedFrame(why);
-    // The frames before it are intact.
+    if (held_.empty() && state_ != State::kComparing)
+      return OnDamagedFrame(why);
+    // The frames before it are intact, and the leader's answer may ask for a
+    // copy of the batch.
     held_.emplace_back(why);
     return;
   }

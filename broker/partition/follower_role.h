@@ -102,6 +102,9 @@ class FollowerRole final : private CopyEvents {
     virtual bool TakeAwaited() = 0;
     // Returns the first intact batches within `range`. Called on a worker.
     virtual absl::StatusOr<std::string> ReadIntact(OffsetRange range) const = 0;
+    // The same for earlier logs, which take turns by `attempt`.
+    virtual absl::StatusOr<std::string> ReadSetAside(OffsetRange range,
+                                                     size_t attempt) const = 0;
   };
   struct Deps {
     env::EventLoop* loop = nullptr;
@@ -211,6 +214,7 @@ class FollowerRole final : private CopyEvents {
   // The batches that the leader has asked for, before and after they are read.
   std::shared_ptr<internal::v1::WantedBatches> wanted_;
   std::shared_ptr<internal::v1::WantedBatches> copy_;
+  size_t copies_read_ = 0;
   // The last error that was logged.
   absl::Status logged_;
   // Batches that arrived before the answer of the leader, or while the log was

@@ -110,10 +110,18 @@ void LeaderRepair::OnCopy(Offset begin, std::string_view batches) {
         ASSIGN_OR_RETURN(*span, log->cleaning().RestoreBatches(*span, batches));
         return absl::OkStatus();
       });
-  // The follower has compacted these batches differently, or they do not fit on
-  // the disk now. It sends them again.
-  if (CodeOf(restored) == ErrorCode::kInvalidRecord ||
-      CodeOf(restored) == ErrorCode::kDiskFull) {
+  // In these cases, the follower sends the batches again.
+  if (CodeOf(restored) == ErrorCode::kDiskFull) return;
+  if (CodeOf(restored) == ErrorCode::kOverloaded) {
+    attempt_.progressed_at = Now();
+    return;
+  }
+  if (CodeOf(restored) == ErrorCode::kInvalidRecord) {
+    LOG_IF(WARNING, !std::exchange(attempt_.refused, true))
+        << "Partition " << partition_->key() << " (" << partition_->topic()
+        << ") cannot restore the damaged offsets [" << begin << ", "
+        << span->offsets.end << "): a follower has them in its log or in "
+        << "set-aside, but they are compacted differently or of another epoch";
     return;
   }
   if (!restored.ok()) return Fail(restored);
@@ -244,7 +252,7 @@ std::optional<OffsetRange> LeaderRepair::Wanted(Offset follower_end,
   absl::MutexLock lock(&mutex_);
   std::optional<OffsetRange> first;
   for (const OffsetRange& range : wanted_) {
-    if (range.begin >= follower_end) break;
+    if (range.begin > follower_end) break;
     if (range.begin > after) return range;
     first = first.value_or(range);
   }

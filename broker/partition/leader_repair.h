@@ -62,8 +62,8 @@ class LeaderRepair {
   // A follower whose log agrees with this one has sent what Wanted asked for.
   void OnCopy(Offset begin, std::string_view batches);
 
-  // Returns damaged offsets that begin below `follower_end`. It prefers those
-  // above `after`, so that a follower is asked for all of them in turn.
+  // Returns damaged offsets that begin at or below `follower_end`. It prefers
+  // those above `after`, so that a follower is asked for all of them in turn.
   std::optional<OffsetRange> Wanted(Offset follower_end, Offset after) const;
 
  private:
@@ -81,6 +81,8 @@ class LeaderRepair {
     std::vector<log::DamagedSpan> spans;
     // Batches were restored since the scan.
     bool restored = false;
+    // A copy that does not fit was logged.
+    bool refused = false;
     absl::Duration progressed_at;
     // A follower has some of the records that are given up.
     bool follower_has_more = false;

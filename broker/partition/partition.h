@@ -125,6 +125,9 @@ class Partition : public std::enable_shared_from_this<Partition>,
         keep_batches = nullptr;
     // Appends batches from set-aside, on a worker. Needed if `network` is set.
     std::function<absl::Status(log::PartitionLog*)> continue_log = nullptr;
+    // Reads batches from set-aside, on a worker. Needed if `network` is set.
+    std::function<absl::StatusOr<std::string>(OffsetRange, size_t attempt)>
+        read_set_aside = nullptr;
     // May be null. Records may then always be deleted by age.
     ClockWatch* clock = nullptr;
     // May be null. The broker then never counts as cut off.
@@ -371,6 +374,10 @@ class Partition : public std::enable_shared_from_this<Partition>,
   bool AwaitsBackfill() const override;
   absl::Status ContinueFromSetAside(log::PartitionLog* log) const override {
     return deps_.continue_log(log);
+  }
+  absl::StatusOr<std::string> ReadSetAside(OffsetRange range,
+                                           size_t attempt) const override {
+    return deps_.read_set_aside(range, attempt);
   }
   void ReplaceLog(const absl::Status& why) override {
     deps_.on_unusable({.key = key_, .why = why, .outdated = true});

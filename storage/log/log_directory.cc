@@ -140,6 +140,9 @@ class DiskLogDirectory final : public LogDirectory {
                                           std::string_view cause) override;
   absl::StatusOr<int64_t> ContinueFromSetAside(const TopicPartition& partition,
                                                PartitionLog* log) override;
+  absl::StatusOr<std::string> ReadSetAside(const TopicPartition& partition,
+                                           OffsetRange range,
+                                           size_t attempt) override;
   absl::StatusOr<bool> LimitSetAside(
       int64_t bytes_max, const std::set<TopicPartition>& needed) override {
     absl::MutexLock lock(&set_aside_mutex_);
@@ -162,6 +165,9 @@ class DiskLogDirectory final : public LogDirectory {
   absl::Status MarkCleanStop(BrokerEpoch epoch) override;
 
  private:
+  // Returns the paths of the entries that are whole logs of the partition.
+  absl::StatusOr<std::vector<std::string>> LogsInSetAside(
+      const TopicPartition& partition) const;
   std::string PathOf(std::string_view name) const {
     return JoinPath(options_.path, name);
   }
@@ -487,8 +493,35 @@ absl::StatusOr<std::string> DiskLogDirectory::KeepBatches(
 absl::StatusOr<int64_t> DiskLogDirectory::ContinueFromSetAside(
     const TopicPartition& partition, PartitionLog* log) {
   absl::ReaderMutexLock lock(&set_aside_mutex_);
+  ASSIGN_OR_RETURN(const std::vector<std::string> entries,
+                   LogsInSetAside(partition));
+  for (const std::string& entry : entries) {
+    ASSIGN_OR_RETURN(const int64_t bytes,
+                     ContinueFrom(options_.files, entry, log));
+    if (bytes > 0) return bytes;
+  }
+  return 0;
+}
+
+absl::StatusOr<std::string> DiskLogDirectory::ReadSetAside(
+    const TopicPartition& partition, OffsetRange range, size_t attempt) {
+  absl::ReaderMutexLock lock(&set_aside_mutex_);
+  ASSIGN_OR_RETURN(const std::vector<std::string> entries,
+                   LogsInSetAside(partition));
+  for (size_t i = 0; i < entries.size(); ++i) {
+    const std::string& entry = entries[(attempt + i) % entries.size()];
+    ASSIGN_OR_RETURN(std::string batches,
+                     ReadEntry(options_.files, entry, range));
+    if (!batches.empty()) return batches;
+  }
+  return std::string();
+}
+
+absl::StatusOr<std::vector<std::string>> DiskLogDirectory::LogsInSetAside(
+    const TopicPartition& partition) const {
+  std::vector<std::string> entries;
   const std::string folder = PathOf(kSetAsideName);
-  if (!options_.files->IsDirectory(folder)) return 0;
+  if (!options_.files->IsDirectory(folder)) return entries;
   ASSIGN_OR_RETURN(const std::vector<std::string> names,
                    options_.files->List(folder));
   for (const std::string& name : names) {
@@ -499,13 +532,10 @@ absl::StatusOr<int64_t> DiskLogDirectory::ContinueFromSetAside(
         const std::optional<std::string> metadata,
         ReadSmallFile(options_.files,
                       JoinPath(entry, kPartitionMetadataFileName)));
-    if (!metadata.has_value() || !CheckMetadata(partition, *metadata).ok())
-      continue;
-    ASSIGN_OR_RETURN(const int64_t bytes,
-                     ContinueFrom(options_.files, entry, log));
-    if (bytes > 0) return bytes;
+    if (metadata.has_value() && CheckMetadata(partition, *metadata).ok())
+      entries.push_back(entry);
   }
-  return 0;
+  return entries;
 }
 
 absl::StatusOr<std::string> DiskLogDirectory::SetAside(

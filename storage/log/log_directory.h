@@ -120,6 +120,10 @@ class LogDirectory {
   // (ContinueFrom). Returns the appended bytes.
   virtual absl::StatusOr<int64_t> ContinueFromSetAside(
       const TopicPartition& partition, PartitionLog* log) = 0;
+  // Returns batches from one entry of the partition (ReadEntry), or none. The
+  // entries that have some take turns by `attempt`.
+  virtual absl::StatusOr<std::string> ReadSetAside(
+      const TopicPartition& partition, OffsetRange range, size_t attempt) = 0;
   virtual absl::StatusOr<bool> LimitSetAside(
       int64_t bytes_max, const std::set<TopicPartition>& needed) = 0;
 

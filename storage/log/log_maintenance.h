@@ -104,7 +104,8 @@ class LogMaintenance {
   virtual std::unique_ptr<DamageScan> StartDamageScan() const = 0;
   // Writes the intact batches of another replica over the beginning of `span`,
   // durably. Returns the rest of the span, whose size may be 0. INVALID_RECORD
-  // if their offsets, epochs or sizes do not fit.
+  // if their offsets, epochs or sizes do not fit. OVERLOADED if the end of a
+  // compaction must be awaited.
   virtual absl::StatusOr<DamagedSpan> RestoreBatches(
       const DamagedSpan& span, std::string_view batches) = 0;
   // Returns a job that gives up the spans of a complete scan, which must have

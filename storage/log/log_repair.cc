@@ -28,6 +28,28 @@ absl::Status CopyDoesNotFit(const DamagedSpan& span) {
                    "use the copy of another replica");
 }
 
+// Returns those of `batches` whose first bytes, with offset, length and
+// checksum, are still stored one after another at the beginning of `span`.
+absl::StatusOr<std::string> SameBatches(const DamagedSpan& span,
+                                        std::string_view batches) {
+  constexpr size_t kComparedBytes = 21;
+  std::string same;
+  record::BatchReader reader(batches);
+  while (std::ssize(same) < span.size) {
+    ASSIGN_OR_RETURN(const std::optional<record::BatchView> batch,
+                     reader.Next());
+    if (!batch.has_value()) break;
+    std::string stored(kComparedBytes, '\0');
+    const absl::StatusOr<size_t> got = span.segment->file()->ReadAt(
+        span.position + std::ssize(same), stored.size(), stored.data());
+    // The file is gone.
+    if (CodeOf(got.status()) == ErrorCode::kCorruptRecord) break;
+    RETURN_IF_ERROR(got.status());
+    if (batch->bytes.starts_with(stored)) same.append(batch->bytes);
+  }
+  return same;
+}
+
 }  // namespace
 
 std::unique_ptr<DamageScan> SegmentedLog::StartDamageScan() const {
@@ -46,6 +68,10 @@ absl::StatusOr<DamagedSpan> SegmentedLog::RestoreBatches(
   if (std::count(segments.begin(), segments.end(), span.segment) == 0)
     return CopyDoesNotFit(span);
   const bool gaps = config_.compaction.enabled;
+  // A copy that is less compacted has further batches between these.
+  ASSIGN_OR_RETURN(const std::string same,
+                   gaps ? SameBatches(span, batches) : std::string());
+  if (!same.empty()) batches = same;
   DamagedSpan rest = span;
   record::BatchReader reader(batches);
   while (true) {
@@ -68,9 +94,17 @@ absl::StatusOr<DamagedSpan> SegmentedLog::RestoreBatches(
       rest.size == 0 && (rest.offsets.Empty() ||
                          (gaps && rest.offsets.end < span.segment->next()));
   // A copy that is less compacted may have keys whose tombstones are gone here.
-  const bool part = rest.size > 0 && !rest.offsets.Empty() &&
-                    facts().tombstone_floor <= span.offsets.begin;
+  const bool part =
+      rest.size > 0 && !rest.offsets.Empty() &&
+      (!same.empty() || facts().tombstone_floor <= span.offsets.begin);
   if (rest.size == span.size || (!whole && !part)) return CopyDoesNotFit(span);
+  if (gaps && !whole && same.empty()) {
+    // Compaction must read the later tombstones again before it removes them.
+    if (!compaction_.expired())
+      return MakeError(ErrorCode::kOverloaded, "a compaction is running");
+    clean_end_ = std::min(clean_end_, span.offsets.begin);
+    RETURN_IF_ERROR(LowerOffsetFile(kCleanEndFileName, clean_end_));
+  }
   env::File& file = *span.segment->file();
   RETURN_IF_ERROR(
       file.WriteAt(span.position, {batches.substr(0, span.size - rest.size)}));

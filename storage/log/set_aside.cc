@@ -89,11 +89,45 @@ bool HasLastRecord(env::FileSystem* files, const std::string& entry,
   return header.ok() && header->leader_epoch == facts.last_epoch;
 }
 
-bool IsCompactedUpTo(env::FileSystem* files, const std::string& entry,
-                     Offset end) {
-  const absl::StatusOr<std::optional<Offset>> clean_end =
-      ReadOffsetFile(files, entry, kCleanEndFileName);
-  return clean_end.ok() && clean_end->value_or(Offset(0)) >= end;
+// How far compaction had come in an entry.
+struct Compacted {
+  bool has_gaps = false;
+  Offset clean_end;
+  Offset tombstone_floor;
+};
+
+// Returns nothing if one of the files is damaged.
+std::optional<Compacted> ReadCompacted(env::FileSystem* files,
+                                       const std::string& entry) {
+  const auto end = ReadOffsetFile(files, entry, kCleanEndFileName);
+  const auto floor = ReadOffsetFile(files, entry, kTombstoneFloorFileName);
+  if (!end.ok() || !floor.ok()) return std::nullopt;
+  const Offset clean_end = end->value_or(Offset(0));
+  // A program that wrote no floor may have removed any tombstone.
+  return Compacted{end->has_value(), clean_end, floor->value_or(clean_end)};
+}
+
+// Whether `log` can take the entry's next batch without keeping a deleted key,
+// or a transaction without its marker. The floor of `log` is the leader's.
+bool IsSafeToTake(const record::BatchHeader& header, const Compacted& entry,
+                  const PartitionLog& log) {
+  const PartitionLog::Facts facts = log.facts();
+  // The leader may lack a tombstone or a marker that this batch needs.
+  if (facts.tombstone_floor > facts.log_end &&
+      (std::max(entry.clean_end, entry.tombstone_floor) <
+           facts.tombstone_floor ||
+       (header.InTransaction() && !header.IsMarker()))) {
+    return false;
+  }
+  if (entry.tombstone_floor <= facts.log_end ||
+      header.record_count == Distance(facts.log_end, header.NextOffset())) {
+    return true;
+  }
+  // The entry may lack one that the log needs. Tombstones below the floor of
+  // the log have done their work.
+  return std::min(entry.tombstone_floor, header.NextOffset()) <=
+             facts.tombstone_floor &&
+         log.StableEnd(facts.log_end).end == facts.log_end;
 }
 
 }  // namespace
@@ -103,26 +137,14 @@ absl::StatusOr<int64_t> ContinueFrom(env::FileSystem* files,
                                      PartitionLog* log) {
   const PartitionLog::Facts facts = log->facts();
   ASSIGN_OR_RETURN(const LogFiles listing, ListLogFiles(files, entry));
-  const absl::StatusOr<std::optional<Offset>> floor =
-      ReadOffsetFile(files, entry, kTombstoneFloorFileName);
-  if (!floor.ok() || !HasLastRecord(files, entry, listing.segments, facts))
+  const std::optional<Compacted> compacted = ReadCompacted(files, entry);
+  if (!compacted.has_value() ||
+      !HasLastRecord(files, entry, listing.segments, facts)) {
     return 0;
-  // Without a tombstone, the log would keep the records that it deletes. Below
-  // its own floor, the log has no such records.
-  const bool may_miss_tombstones =
-      floor->value_or(Offset(0)) >
-      std::max(facts.log_end, facts.tombstone_floor);
-  // The leader may have removed tombstones and markers that the entry's records
-  // need. Only compaction of the entry proves that it has no deleted keys.
-  const bool less_compacted =
-      facts.tombstone_floor >
-      std::max(facts.log_end, floor->value_or(Offset(0)));
-  if (less_compacted && !IsCompactedUpTo(files, entry, facts.tombstone_floor))
-    return 0;
+  }
   const absl::StatusOr<EntryPlace> next =
       FindInEntry(files, entry, listing.segments, facts.log_end);
   if (!next.ok()) return 0;
-  const bool gaps = files->Exists(JoinPath(entry, kCleanEndFileName));
   BatchScan scan(next->segment->file(), next->position, next->segment->size());
   int64_t bytes = 0;
   while (bytes < kMiB) {
@@ -133,19 +155,37 @@ absl::StatusOr<int64_t> ContinueFrom(env::FileSystem* files,
     const PartitionLog::Facts now = log->facts();
     const record::BatchHeader& header = batch->header;
     if (header.base_offset < now.log_end ||
-        (header.base_offset > now.log_end && !gaps) ||
-        header.leader_epoch < now.last_epoch) {
+        (header.base_offset > now.log_end && !compacted->has_gaps) ||
+        header.leader_epoch < now.last_epoch ||
+        !IsSafeToTake(header, *compacted, *log)) {
       break;
     }
-    if (may_miss_tombstones &&
-        header.record_count != Distance(now.log_end, header.NextOffset()))
-      break;
-    if (less_compacted && header.InTransaction() && !header.IsMarker()) break;
     RETURN_IF_ERROR(log->AppendAsFollower(
         {.header = header, .slices = {&batch->bytes, 1}}));
     bytes += header.SizeBytes();
   }
   return bytes;
+}
+
+absl::StatusOr<std::string> ReadEntry(env::FileSystem* files,
+                                      const std::string& entry,
+                                      OffsetRange range) {
+  ASSIGN_OR_RETURN(const LogFiles listing, ListLogFiles(files, entry));
+  std::string batches;
+  const absl::StatusOr<EntryPlace> first =
+      FindInEntry(files, entry, listing.segments, range.begin);
+  if (!first.ok()) return batches;
+  BatchScan scan(first->segment->file(), first->position,
+                 first->segment->size());
+  while (const auto batch = scan.Next().value_or(std::nullopt)) {
+    if (batch->header.NextOffset() > range.end ||
+        (!batches.empty() &&
+         std::ssize(batches) + batch->header.SizeBytes() > kMiB)) {
+      break;
+    }
+    batches.append(batch->bytes);
+  }
+  return batches;
 }
 
 absl::Status CopyBatches(const PartitionLog& log, Offset from,

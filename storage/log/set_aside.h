@@ -35,11 +35,18 @@ absl::Status CopyBatches(const PartitionLog& log, Offset from,
                          env::FileSystem* files, const std::string& entry);
 
 // Appends the next intact batches that `entry` has after the end of `log`, if
-// both have the same leader epoch there. Returns their bytes, about 1 MiB at
+// both have the same leader epoch there. It stops at a batch that could bring
+// back a deleted key or lose a marker. Returns their bytes, about 1 MiB at
 // most. The caller must compare the log with the leader's afterwards.
 absl::StatusOr<int64_t> ContinueFrom(env::FileSystem* files,
                                      const std::string& entry,
                                      PartitionLog* log);
+
+// Returns the first intact batches that `entry` has within `range`, if any: one
+// batch, or up to 1 MiB.
+absl::StatusOr<std::string> ReadEntry(env::FileSystem* files,
+                                      const std::string& entry,
+                                      OffsetRange range);
 
 // Deletes the oldest entries of `folder` that have a cause, until those that
 // remain have at most `bytes_max` and are at most kSetAsideEntriesMax. The

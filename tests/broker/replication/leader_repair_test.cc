@@ -2,7 +2,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/partition/batch_verification.h"
@@ -129,6 +131,42 @@ TEST_F(LeaderRepairTest, ALogThatDoesNotOpenKeepsItsIntactBatches) {
   ElectUnclean();
   StartFollower();
   EXPECT_THAT(BatchesOn(2), testing::ElementsAre(0, 1, 2, 3, 5));
+}
+
+// The follower's old log has a key whose tombstone the leader has removed, just
+// before the batch that the leader needs.
+TEST(CompactedLeaderRepairTest, OnlyItsOwnBatchesReturnFromSetAside) {
+  CopyingCluster cluster(1, 2,
+                         {{"cleanup.policy", "compact"},
+                          {"delete.retention.ms", "1"},
+                          {"min.cleanable.dirty.ratio", "1"}},
+                         image::kSafeguardsLevel);
+  uint64_t ticket = 0;
+  const auto produce = [&](const std::string& key,
+                           const std::optional<std::string>& value) {
+    cluster.ProduceKeyed(1, ++ticket, key, value);
+    cluster.RunFor(absl::Milliseconds(100));
+  };
+  for (const char* key : {"first", "deleted", "needed"}) produce(key, "value");
+  produce("deleted", std::nullopt);
+  for (int pass = 0; pass < 2; ++pass) {
+    produce("last", "value");
+    cluster.Compact(1);
+    cluster.RunFor(absl::Seconds(1));
+  }
+  ASSERT_FALSE(cluster.KeysOn(1).contains("deleted"));
+  ASSERT_TRUE(cluster.KeysOn(2).contains("deleted"));
+  const std::string intact = cluster.BytesOf(1);
+  for (const auto& [broker, key] : {std::pair(1, "needed"), {2, "last"}}) {
+    cluster.FilesOf(broker)->FlipBits(
+        "d/" + cluster.key().ToString() + "/00000000000000000000.log",
+        static_cast<int64_t>(cluster.BytesOf(broker).find(key)), 1);
+  }
+  ASSERT_FALSE(VerifyBatchesAt(*cluster.PartitionOn(2), Offset(0), kMiB).ok());
+  cluster.RunFor(absl::Seconds(30));
+  ASSERT_EQ(cluster.state().isr.size(), 2u);
+  EXPECT_EQ(cluster.BytesOf(1), intact);
+  EXPECT_EQ(cluster.BytesOf(2), intact);
 }
 
 }  // namespace

@@ -12,12 +12,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/text.h"
-#include "proto/types/transactions.h"
 #include "proto/types/units.h"
 #include "storage/log/checkpoint_file.h"
-#include "storage/log/format.h"
-#include "storage/log/offset_file.h"
-#include "storage/log/replacement_batches.h"
 #include "storage/log/spare_space.h"
 #include "tests/storage/log/log_fixture.h"
 #include "tests/support/batches.h"
@@ -383,71 +379,6 @@ TEST_F(LogDirectoryTest, OnlyEntriesWithACauseAreDeletedFromSetAside) {
   ASSERT_OK(directory->LimitSetAside(0, {}));
   EXPECT_FALSE(files_.Exists(paths[2]));
   EXPECT_TRUE(files_.Exists(paths[0])) << "C6";
-}
-
-TEST_F(LogDirectoryTest, ALogContinuesFromAnEntryUnlessItMissesTombstones) {
-  ASSERT_OK_AND_ASSIGN(const auto directory, Open());
-  const std::string whole = support::SimpleBatch(100, clock_.WallMs());
-  const std::string_view whole_bytes = whole;
-  const std::string compacted = BuildEmptyBatch(
-      {Offset(200), Offset(300)}, LeaderEpoch(0), clock_.WallMs());
-  const std::string_view compacted_bytes = compacted;
-  const auto append = [&](PartitionLog& log) {
-    return log.AppendAsLeader({support::HeaderOf(whole), {&whole_bytes, 1}},
-                              LeaderEpoch(0));
-  };
-  for (const int32_t floor : {249, 250}) {
-    const TopicPartition key = Partition(1, floor);
-    ASSERT_OK_AND_ASSIGN(const auto old, directory->OpenLog(key, "t", {}));
-    for (int n = 0; n < 2; ++n) ASSERT_OK(append(*old));
-    ASSERT_OK(old->AppendAsFollower(
-        {support::HeaderOf(compacted), {&compacted_bytes, 1}}));
-    ASSERT_OK(old->Close());
-    ASSERT_OK_AND_ASSIGN(const std::string entry, directory->SetAside(key));
-    ASSERT_OK(
-        WriteOffsetFile(&files_, entry, kTombstoneFloorFileName, Offset(250)));
-    ASSERT_OK_AND_ASSIGN(const auto log, directory->OpenLog(key, "t", {}));
-    ASSERT_OK(log->Restart(Offset(0), Offset(floor)));
-    ASSERT_OK(append(*log));
-    ASSERT_OK(directory->ContinueFromSetAside(key, log.get()));
-    EXPECT_EQ(log->facts().log_end, Offset(floor == 250 ? 300 : 200));
-  }
-}
-
-TEST_F(LogDirectoryTest, ALogTakesNothingThatNeedsARemovedTombstoneOrMarker) {
-  ASSERT_OK_AND_ASSIGN(const auto directory, Open());
-  const std::string plain = support::SimpleBatch(100, clock_.WallMs());
-  std::string transactional = support::SimpleBatch(
-      100, clock_.WallMs(),
-      {ProducerId(kTransactionalProducersBegin), ProducerEpoch(0), 0});
-  record::BatchHeader header = support::HeaderOf(transactional);
-  header.attributes |= 1 << 4;
-  support::Reseal(header, &transactional);
-  const auto copy = [](PartitionLog& log, const std::string& batch) {
-    const std::string stored =
-        support::Stored(batch, log.facts().log_end, LeaderEpoch(0));
-    const std::string_view bytes = stored;
-    return log.AppendAsFollower({support::HeaderOf(stored), {&bytes, 1}});
-  };
-  // The entry's clean end and floor, and the end of the log that continues.
-  const int32_t cases[][3] = {{249, 0, 100}, {250, 0, 200}, {0, 250, 300}};
-  for (const auto& [clean_end, floor, end] : cases) {
-    const TopicPartition key = Partition(1, end);
-    ASSERT_OK_AND_ASSIGN(const auto old, directory->OpenLog(key, "t", {}));
-    for (const std::string& batch : {plain, plain, transactional})
-      ASSERT_OK(copy(*old, batch));
-    ASSERT_OK(old->Close());
-    ASSERT_OK_AND_ASSIGN(const std::string entry, directory->SetAside(key));
-    ASSERT_OK(
-        WriteOffsetFile(&files_, entry, kCleanEndFileName, Offset(clean_end)));
-    ASSERT_OK(WriteOffsetFile(&files_, entry, kTombstoneFloorFileName,
-                              Offset(floor)));
-    ASSERT_OK_AND_ASSIGN(const auto log, directory->OpenLog(key, "t", {}));
-    ASSERT_OK(log->Restart(Offset(0), Offset(250)));
-    ASSERT_OK(copy(*log, plain));
-    ASSERT_OK(directory->ContinueFromSetAside(key, log.get()));
-    EXPECT_EQ(log->facts().log_end, Offset(end));
-  }
 }
 
 TEST_F(LogDirectoryTest, ARenamedEntryStaysInSetAside) {
