@@ -209,7 +209,12 @@ class PartitionTable {
   const std::unique_ptr<HighWatermarkFile> high_watermarks_;
   LastStop last_stop_;
   NodeContacts contacts_;
-  SetAsideLimit set_aside_limit_{deps_.directory, deps_.workers};
+  SetAsideLimit set_aside_limit_{
+      deps_.directory, deps_.workers, [this](const TopicPartition& key) {
+        const std::shared_ptr<Partition> partition = Find(key);
+        return partition == nullptr ? nullptr
+                                    : partition->Log().value_or(nullptr);
+      }};
   MovedLogs moved_logs_{
       {deps_.directory, deps_.control, deps_.workers, deps_.disk}};
   BulkWorkers bulk_{deps_.directory, deps_.workers};

@@ -11,18 +11,24 @@
 namespace barnabas::broker {
 namespace {
 
+// Whether only an election or an operator can settle what the partition has.
+bool IsUnsettled(const image::PartitionState& state) {
+  return !state.HasLeader() ||
+         state.loss.report == internal::v1::RecordLoss::REPORT_OPEN;
+}
+
 // Returns the partitions whose entries may have the last copy of some records.
 std::set<TopicPartition> NeededEntries(const image::ClusterImage& image,
-                                       BrokerId self) {
+                                       BrokerId self, bool lacks_space) {
   std::set<TopicPartition> needed;
   image.ForEachTopic([&](const image::TopicState& topic) {
     int32_t index = 0;
     for (const image::PartitionState& state : topic.partitions) {
       const bool copies = std::ranges::count(state.replicas, self) >
                           std::ranges::count(state.isr, self);
-      const bool lost =
-          state.loss.report == internal::v1::RecordLoss::REPORT_OPEN;
-      if (copies || lost || !state.HasLeader())
+      // Two replicas can repair each other without this one.
+      const bool dispensable = lacks_space && state.isr.size() >= 2;
+      if ((copies && !dispensable) || IsUnsettled(state))
         needed.insert({topic.id, PartitionIndex(index)});
       ++index;
     }
@@ -30,19 +36,28 @@ std::set<TopicPartition> NeededEntries(const image::ClusterImage& image,
   return needed;
 }
 
-absl::StatusOr<bool> Limit(log::LogDirectory* directory,
-                           const image::ClusterImage& image, BrokerId self,
-                           int64_t bytes_max) {
-  ASSIGN_OR_RETURN(const env::FileSystem::Space space, directory->Space());
-  std::set<TopicPartition> needed;
-  // A small disk needs its space for the logs that replace these.
-  if (space.free_bytes >= space.total_bytes / 5)
-    needed = NeededEntries(image, self);
-  return directory->LimitSetAside(std::min(bytes_max, space.total_bytes / 10),
-                                  needed);
-}
-
 }  // namespace
+
+absl::StatusOr<bool> SetAsideLimit::Limit(const image::ClusterImage& image,
+                                          BrokerId self,
+                                          int64_t bytes_max) const {
+  ASSIGN_OR_RETURN(const env::FileSystem::Space space, directory_->Space());
+  const bool lacks_space = space.free_bytes < space.total_bytes / 5;
+  const std::set<TopicPartition> needed =
+      NeededEntries(image, self, lacks_space);
+  ASSIGN_OR_RETURN(const bool stayed,
+                   directory_->LimitSetAside(
+                       std::min(bytes_max, space.total_bytes / 10), needed));
+  if (stayed && lacks_space) {
+    RETURN_IF_ERROR(directory_->ShortenSetAside([&](const TopicPartition& key) {
+      // After a loss, the new log may have empty batches in place of records.
+      return needed.contains(key) && !IsUnsettled(*image.FindPartition(key))
+                 ? find_log_(key)
+                 : nullptr;
+    }));
+  }
+  return stayed;
+}
 
 void SetAsideLimit::Apply(const image::ClusterImage& image, BrokerId self) {
   // The setting is not known before the first image.
@@ -54,8 +69,7 @@ void SetAsideLimit::Apply(const image::ClusterImage& image, BrokerId self) {
   const bool taken = workers_->Run([this, image, self, bytes_max] {
     // The image is too old to judge an entry that was added meanwhile.
     if (due_) return;
-    const absl::StatusOr<bool> postponed =
-        Limit(directory_, image, self, bytes_max);
+    const absl::StatusOr<bool> postponed = Limit(image, self, bytes_max);
     LOG_IF(WARNING, !postponed.ok())
         << "The folder set-aside could not be limited, it will be tried again: "
         << postponed.status().message();

@@ -149,6 +149,7 @@ class DiskLogDirectory final : public LogDirectory {
     return log::LimitSetAside(options_.files, PathOf(kSetAsideName), bytes_max,
                               needed);
   }
+  absl::Status ShortenSetAside(const FindLog& find) override;
   absl::Status Delete(const TopicPartition& partition) override {
     ASSIGN_OR_RETURN(const std::string moved, MoveToDeleted(partition));
     return RemoveTree(options_.files, moved);
@@ -168,6 +169,9 @@ class DiskLogDirectory final : public LogDirectory {
   // Returns the paths of the entries that are whole logs of the partition.
   absl::StatusOr<std::vector<std::string>> LogsInSetAside(
       const TopicPartition& partition) const;
+  // An entry may have been set aside because it has another partition.
+  absl::StatusOr<bool> IsLogOf(const TopicPartition& partition,
+                               const std::string& entry) const;
   std::string PathOf(std::string_view name) const {
     return JoinPath(options_.path, name);
   }
@@ -527,15 +531,40 @@ absl::StatusOr<std::vector<std::string>> DiskLogDirectory::LogsInSetAside(
   for (const std::string& name : names) {
     if (PartitionOfEntry(name) != partition) continue;
     const std::string entry = JoinPath(folder, name);
-    // The folder may have been set aside because it has another partition.
-    ASSIGN_OR_RETURN(
-        const std::optional<std::string> metadata,
-        ReadSmallFile(options_.files,
-                      JoinPath(entry, kPartitionMetadataFileName)));
-    if (metadata.has_value() && CheckMetadata(partition, *metadata).ok())
-      entries.push_back(entry);
+    ASSIGN_OR_RETURN(const bool is_log, IsLogOf(partition, entry));
+    if (is_log) entries.push_back(entry);
   }
   return entries;
+}
+
+absl::StatusOr<bool> DiskLogDirectory::IsLogOf(const TopicPartition& partition,
+                                               const std::string& entry) const {
+  ASSIGN_OR_RETURN(const std::optional<std::string> metadata,
+                   ReadSmallFile(options_.files,
+                                 JoinPath(entry, kPartitionMetadataFileName)));
+  return metadata.has_value() && CheckMetadata(partition, *metadata).ok();
+}
+
+absl::Status DiskLogDirectory::ShortenSetAside(const FindLog& find) {
+  env::FileSystem* const files = options_.files;
+  // No log is retired meanwhile, so an entry is never compared with itself.
+  absl::MutexLock lock(&set_aside_mutex_);
+  const std::string folder = PathOf(kSetAsideName);
+  if (!files->IsDirectory(folder)) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, files->List(folder));
+  absl::Status status;
+  for (const std::string& name : names) {
+    const std::string entry = JoinPath(folder, name);
+    const std::optional<TopicPartition> partition = PartitionOfEntry(name);
+    const auto log = partition.has_value() ? find(*partition) : nullptr;
+    if (log == nullptr || !files->Exists(JoinPath(entry, kCauseFileName)))
+      continue;
+    const absl::StatusOr<bool> is_log = IsLogOf(*partition, entry);
+    status.Update(is_log.value_or(false)
+                      ? RemoveCopiedSegments(files, entry, *log)
+                      : is_log.status());
+  }
+  return status;
 }
 
 absl::StatusOr<std::string> DiskLogDirectory::SetAside(

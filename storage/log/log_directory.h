@@ -22,6 +22,7 @@
 #ifndef BARNABAS_STORAGE_LOG_LOG_DIRECTORY_H_
 #define BARNABAS_STORAGE_LOG_LOG_DIRECTORY_H_
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -126,6 +127,11 @@ class LogDirectory {
       const TopicPartition& partition, OffsetRange range, size_t attempt) = 0;
   virtual absl::StatusOr<bool> LimitSetAside(
       int64_t bytes_max, const std::set<TopicPartition>& needed) = 0;
+  // Returns the open log of a partition, or null.
+  using FindLog = std::function<std::shared_ptr<const PartitionLog>(
+      const TopicPartition& partition)>;
+  // Calls RemoveCopiedSegments for each retired log whose successor is found.
+  virtual absl::Status ShortenSetAside(const FindLog& find) = 0;
 
   // Removes a partition after a committed record has deleted it. Its log must
   // be closed. The directory is renamed first, so a crash leaves all or

@@ -75,17 +75,23 @@ absl::StatusOr<EntryPlace> FindInEntry(env::FileSystem* files,
   return EntryPlace{std::move(segment), position};
 }
 
+// Returns the header of the batch at that place.
+absl::StatusOr<record::BatchHeader> HeaderInEntry(
+    env::FileSystem* files, const std::string& entry,
+    const std::vector<Offset>& bases, Offset offset) {
+  ASSIGN_OR_RETURN(const EntryPlace place,
+                   FindInEntry(files, entry, bases, offset));
+  return place.segment->HeaderAt(place.position);
+}
+
 // Whether the entry has the last record of a log with `facts`. Its earlier
 // records are then equal too.
 bool HasLastRecord(env::FileSystem* files, const std::string& entry,
                    const std::vector<Offset>& bases,
                    const PartitionLog::Facts& facts) {
   if (facts.last_epoch == kNoLeaderEpoch) return true;
-  const absl::StatusOr<EntryPlace> last =
-      FindInEntry(files, entry, bases, facts.log_end.Plus(-1));
-  if (!last.ok()) return false;
   const absl::StatusOr<record::BatchHeader> header =
-      last->segment->HeaderAt(last->position);
+      HeaderInEntry(files, entry, bases, facts.log_end.Plus(-1));
   return header.ok() && header->leader_epoch == facts.last_epoch;
 }
 
@@ -188,6 +194,29 @@ absl::StatusOr<std::string> ReadEntry(env::FileSystem* files,
   return batches;
 }
 
+absl::Status RemoveCopiedSegments(env::FileSystem* files,
+                                  const std::string& entry,
+                                  const PartitionLog& log) {
+  const PartitionLog::Facts facts = log.facts();
+  ASSIGN_OR_RETURN(const LogFiles listing, ListLogFiles(files, entry));
+  const std::vector<Offset>& bases = listing.segments;
+  for (size_t i = 1; i < bases.size() && bases[i] < facts.durable_end; ++i) {
+    if (bases[i - 1] < facts.log_start) continue;
+    // Logs with one epoch at an offset also have the same earlier records.
+    const absl::StatusOr<record::BatchHeader> next =
+        HeaderInEntry(files, entry, bases, bases[i]);
+    if (!next.ok() || next->base_offset >= facts.durable_end ||
+        log.EpochAt(next->base_offset) != next->leader_epoch) {
+      continue;
+    }
+    RETURN_IF_ERROR(RemoveSegmentFiles(files, entry, bases[i - 1]));
+    LOG(INFO) << "The offsets [" << bases[i - 1] << ", " << bases[i]
+              << ") are deleted from " << entry << ", because the disk is "
+              << "nearly full and the new log has them";
+  }
+  return absl::OkStatus();
+}
+
 absl::Status CopyBatches(const PartitionLog& log, Offset from,
                          env::FileSystem* files, const std::string& entry) {
   ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
@@ -244,7 +273,8 @@ absl::StatusOr<bool> LimitSetAside(env::FileSystem* files,
   });
   size_t count = entries.size();
   for (const SetAsideEntry& entry : entries) {
-    if (bytes <= bytes_max && count <= kSetAsideEntriesMax) break;
+    if (entry.needed || (bytes <= bytes_max && count <= kSetAsideEntriesMax))
+      break;
     LOG(WARNING) << entry.path << " is deleted: " << folder << " has " << bytes
                  << " bytes in " << count << " entries, and its limits are "
                  << bytes_max << " and " << kSetAsideEntriesMax;

@@ -48,10 +48,16 @@ absl::StatusOr<std::string> ReadEntry(env::FileSystem* files,
                                       const std::string& entry,
                                       OffsetRange range);
 
+// Deletes the segments of `entry` whose records `log` has durably. What
+// ContinueFrom needs for this log remains.
+absl::Status RemoveCopiedSegments(env::FileSystem* files,
+                                  const std::string& entry,
+                                  const PartitionLog& log);
+
 // Deletes the oldest entries of `folder` that have a cause, until those that
 // remain have at most `bytes_max` and are at most kSetAsideEntriesMax. The
-// bytes of the `needed` partitions do not count. Returns whether one of them
-// has an entry.
+// entries of the `needed` partitions stay, and their bytes do not count.
+// Returns whether there is such an entry.
 absl::StatusOr<bool> LimitSetAside(env::FileSystem* files,
                                    const std::string& folder, int64_t bytes_max,
                                    const std::set<TopicPartition>& needed);

@@ -325,7 +325,8 @@ class MovedOfflineLogTest : public PartitionTableTest {
     Apply();
   }
   bool SurvivesTheLimit() {
-    SetAsideLimit limit(directory_.get(), &workers_);
+    SetAsideLimit limit(directory_.get(), &workers_,
+                        [](const TopicPartition&) { return nullptr; });
     limit.Apply(builder_.image(), BrokerId(100));
     scheduler_.RunReady();
     return files_.Exists("d/set-aside/" + Key(0).ToString());
@@ -347,6 +348,13 @@ TEST_F(MovedOfflineLogTest, StaysUntilThePartitionHasALeader) {
   EXPECT_TRUE(SurvivesTheLimit());
   Move(BrokerId(101));
   EXPECT_FALSE(SurvivesTheLimit());
+}
+
+TEST_F(MovedOfflineLogTest, StaysOnAFullDiskUntilALossIsConfirmed) {
+  Move(BrokerId(101),
+       {LeaderEpoch(1), Loss::CAUSE_UNCLEAN_ELECTION, 1, Loss::REPORT_OPEN});
+  files_.plan()->SetCapacity(files_.disk().UsedBytes());
+  EXPECT_TRUE(SurvivesTheLimit());
 }
 
 TEST_F(PartitionTableTest, AStopIsCompleteIfAllLogsWereClosed) {

@@ -14,6 +14,7 @@
 #include "proto/types/text.h"
 #include "proto/types/units.h"
 #include "storage/log/checkpoint_file.h"
+#include "storage/log/log_files.h"
 #include "storage/log/spare_space.h"
 #include "tests/storage/log/log_fixture.h"
 #include "tests/support/batches.h"
@@ -379,6 +380,34 @@ TEST_F(LogDirectoryTest, OnlyEntriesWithACauseAreDeletedFromSetAside) {
   ASSERT_OK(directory->LimitSetAside(0, {}));
   EXPECT_FALSE(files_.Exists(paths[2]));
   EXPECT_TRUE(files_.Exists(paths[0])) << "C6";
+}
+
+TEST_F(LogDirectoryTest, ARetiredLogLosesOnlyWhatItsSuccessorHas) {
+  ASSERT_OK_AND_ASSIGN(const auto directory, Open());
+  const TopicPartition key = Partition(1, 0);
+  // Each segment has one batch of 100 records.
+  LogConfig config;
+  config.segment_bytes = 1;
+  const std::string batch = support::SimpleBatch(100, clock_.WallMs());
+  std::shared_ptr<PartitionLog> log =
+      directory->OpenLog(key, "t", config).value();
+  for (int n = 0; n < 6; ++n) ASSERT_OK(AppendTo(log.get(), batch));
+  ASSERT_OK(log->Close());
+  ASSERT_OK_AND_ASSIGN(const std::string entry, directory->Retire(key, "why"));
+  const auto segments_left = [&] {
+    EXPECT_OK(
+        directory->ShortenSetAside([&](const TopicPartition&) { return log; }));
+    return ListLogFiles(&files_, entry).value().segments.size();
+  };
+
+  log = directory->OpenLog(key, "t", config).value();
+  for (int n = 0; n < 3; ++n) ASSERT_OK(AppendTo(log.get(), batch));
+  ASSERT_OK(Flush(log.get()));
+  EXPECT_EQ(segments_left(), 4u) << "the last common batch stays";
+  for (int n = 0; n < 3; ++n)
+    ASSERT_OK(AppendTo(log.get(), batch, /*epoch=*/1));
+  ASSERT_OK(Flush(log.get()));
+  EXPECT_EQ(segments_left(), 4u) << "these records differ";
 }
 
 TEST_F(LogDirectoryTest, ARenamedEntryStaysInSetAside) {
