@@ -100,10 +100,12 @@ void FollowerRole::Compare() {
     return ChangeLog([owner = owner_, copy = copy_,
                       attempt = copies_read_++](log::PartitionLog* log) {
       const OffsetRange range{Offset(copy->begin()), Offset(copy->end())};
-      ASSIGN_OR_RETURN(*copy->mutable_encoded(),
+      ASSIGN_OR_RETURN(log::BatchCopy read,
                        range.begin < log->facts().log_end
                            ? owner->ReadIntact(range)
                            : owner->ReadSetAside(range, attempt));
+      copy->set_end(read.offsets.end.value());
+      copy->set_encoded(std::move(read.batches));
       return absl::OkStatus();
     });
   }

@@ -55,6 +55,7 @@
 #include "broker/partition/replication_metrics.h"
 #include "proto/types/offsets.h"
 #include "storage/env/event_loop.h"
+#include "storage/log/batch_copy.h"
 #include "storage/log/partition_log.h"
 
 namespace barnabas::broker {
@@ -101,10 +102,11 @@ class FollowerRole final : private CopyEvents {
     // See HighWatermarkWaiters.
     virtual bool TakeAwaited() = 0;
     // Returns the first intact batches within `range`. Called on a worker.
-    virtual absl::StatusOr<std::string> ReadIntact(OffsetRange range) const = 0;
+    virtual absl::StatusOr<log::BatchCopy> ReadIntact(
+        OffsetRange range) const = 0;
     // The same for earlier logs, which take turns by `attempt`.
-    virtual absl::StatusOr<std::string> ReadSetAside(OffsetRange range,
-                                                     size_t attempt) const = 0;
+    virtual absl::StatusOr<log::BatchCopy> ReadSetAside(
+        OffsetRange range, size_t attempt) const = 0;
   };
   struct Deps {
     env::EventLoop* loop = nullptr;

@@ -77,13 +77,33 @@ void LeaderRepair::Continue() {
       return Finish();
   }
   if (!attempt_.gives_up) return;
-  const bool followed = partition_->leader()->state().members().live.size() > 1;
-  if (followed && Now() < attempt_.progressed_at + kFollowerWait)
-    return ContinueLater();
+  if (AwaitsFollowers()) return ContinueLater();
   if (!attempt_.restored) return BeginRemoval();
   // The restored batches may belong to transactions.
   attempt_.scan = nullptr;
   ContinueLater();
+}
+
+bool LeaderRepair::AwaitsFollowers() {
+  const replica::LeaderState& state = partition_->leader()->state();
+  if (state.members().live.size() <= 1) return false;
+  std::optional<int64_t> copied;
+  for (const replica::Member& member : state.members().live) {
+    const auto ends = state.PositionOf(member.broker).ends;
+    if (ends.has_value() && !attempt_.spans.empty() &&
+        ends->written < attempt_.spans.front().offsets.begin) {
+      copied = copied.value_or(0) + ends->written.value();
+    }
+  }
+  if (copied.has_value()) {
+    if (std::exchange(attempt_.copied, copied) != copied)
+      attempt_.copied_at = Now();
+    if (Now() < attempt_.copied_at + kCopyWait) attempt_.progressed_at = Now();
+  }
+  absl::MutexLock lock(&mutex_);
+  const absl::Duration rotation =
+      std::min(absl::Seconds(wanted_.size()), kRotationWaitMax);
+  return Now() < attempt_.progressed_at + kFollowerWait + rotation;
 }
 
 void LeaderRepair::Scan(const std::shared_ptr<log::DamageScan>& scan) {
@@ -100,14 +120,15 @@ void LeaderRepair::Scan(const std::shared_ptr<log::DamageScan>& scan) {
               });
 }
 
-void LeaderRepair::OnCopy(Offset begin, std::string_view batches) {
+void LeaderRepair::OnCopy(const log::BatchCopy& copy) {
+  const Offset begin = copy.offsets.begin;
   const auto span = std::find_if(
       attempt_.spans.begin(), attempt_.spans.end(),
-      [begin](const auto& each) { return each.offsets.begin == begin; });
+      [begin](const auto& each) { return each.offsets.Contains(begin); });
   if (attempt_.scan == nullptr || span == attempt_.spans.end()) return;
   const absl::Status restored = partition_->RunOnLog(
       [&](const PartitionSettings&, Offset, log::PartitionLog* log) {
-        ASSIGN_OR_RETURN(*span, log->cleaning().RestoreBatches(*span, batches));
+        ASSIGN_OR_RETURN(*span, log->cleaning().RestoreBatches(*span, copy));
         return absl::OkStatus();
       });
   // In these cases, the follower sends the batches again.
@@ -117,6 +138,8 @@ void LeaderRepair::OnCopy(Offset begin, std::string_view batches) {
     return;
   }
   if (CodeOf(restored) == ErrorCode::kInvalidRecord) {
+    // The follower is asked from that offset next.
+    if (span->claimed_begin > begin) return;
     LOG_IF(WARNING, !std::exchange(attempt_.refused, true))
         << "Partition " << partition_->key() << " (" << partition_->topic()
         << ") cannot restore the damaged offsets [" << begin << ", "
@@ -243,20 +266,21 @@ void LeaderRepair::ContinueLater() {
 void LeaderRepair::PublishWanted() {
   absl::MutexLock lock(&mutex_);
   wanted_.clear();
-  for (const log::DamagedSpan& span : attempt_.spans)
+  for (const log::DamagedSpan& span : attempt_.spans) {
     wanted_.push_back(span.offsets);
+    // A follower that is less compacted may have many batches in the gap.
+    if (span.claimed_begin.has_value())
+      wanted_.push_back({*span.claimed_begin, span.offsets.end});
+  }
 }
 
-std::optional<OffsetRange> LeaderRepair::Wanted(Offset follower_end,
-                                                Offset after) const {
+std::optional<OffsetRange> LeaderRepair::Wanted(Offset after) const {
   absl::MutexLock lock(&mutex_);
-  std::optional<OffsetRange> first;
-  for (const OffsetRange& range : wanted_) {
-    if (range.begin > follower_end) break;
-    if (range.begin > after) return range;
-    first = first.value_or(range);
-  }
-  return first;
+  if (wanted_.empty()) return std::nullopt;
+  const auto next =
+      std::find_if(wanted_.begin(), wanted_.end(),
+                   [after](OffsetRange range) { return range.begin > after; });
+  return next == wanted_.end() ? wanted_.front() : *next;
 }
 
 }  // namespace barnabas::broker

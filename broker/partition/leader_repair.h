@@ -28,7 +28,6 @@
 #include <memory>
 #include <optional>
 #include <set>
-#include <string_view>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -37,6 +36,7 @@
 #include "absl/time/time.h"
 #include "proto/types/offsets.h"
 #include "storage/env/event_loop.h"
+#include "storage/log/batch_copy.h"
 #include "storage/log/damage_scan.h"
 #include "storage/log/log_maintenance.h"
 
@@ -48,6 +48,12 @@ class LeaderRepair {
  public:
   // Batches are given up when no follower has sent one for so long.
   static constexpr absl::Duration kFollowerWait = absl::Seconds(4);
+  // A follower answers for one range a second. The wait is longer by this time,
+  // up to the limit.
+  static constexpr absl::Duration kRotationWaitMax = absl::Minutes(1);
+  // A follower sends nothing before its copy has reached the damage. It is
+  // awaited until it has not advanced for so long.
+  static constexpr absl::Duration kCopyWait = absl::Seconds(30);
   // Reports of further damage cause at most so many scans in a leader epoch.
   static constexpr size_t kScansMax = 1000;
 
@@ -60,11 +66,11 @@ class LeaderRepair {
   // Somebody has found the damage `why`.
   void OnDamage(const absl::Status& why, bool blocks_follower);
   // A follower whose log agrees with this one has sent what Wanted asked for.
-  void OnCopy(Offset begin, std::string_view batches);
+  void OnCopy(const log::BatchCopy& copy);
 
-  // Returns damaged offsets that begin at or below `follower_end`. It prefers
-  // those above `after`, so that a follower is asked for all of them in turn.
-  std::optional<OffsetRange> Wanted(Offset follower_end, Offset after) const;
+  // Returns damaged offsets. It prefers those above `after`, so that a follower
+  // is asked for all of them in turn.
+  std::optional<OffsetRange> Wanted(Offset after) const;
 
  private:
   // The state in one leader epoch.
@@ -84,6 +90,10 @@ class LeaderRepair {
     // A copy that does not fit was logged.
     bool refused = false;
     absl::Duration progressed_at;
+    // The sum of the log ends of the followers that are below the damage, and
+    // when it has changed.
+    std::optional<int64_t> copied;
+    absl::Duration copied_at;
     // A follower has some of the records that are given up.
     bool follower_has_more = false;
     // Reported offsets that are not compared with the spans yet, and those that
@@ -95,6 +105,8 @@ class LeaderRepair {
   void Continue();
   // Whether damage was reported that the scan has not found.
   bool TakeFurtherDamage();
+  // Whether a follower may still send damaged batches.
+  bool AwaitsFollowers();
   void Scan(const std::shared_ptr<log::DamageScan>& scan);
   void BeginRemoval();
   void Remove(const std::shared_ptr<log::CompactionJob>& job);

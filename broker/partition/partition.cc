@@ -273,25 +273,22 @@ bool Partition::IsCutOff(const Published& now) const {
                  absl::Milliseconds(now.settings.broker_session_timeout_ms));
 }
 
-absl::StatusOr<std::string> Partition::ReadIntact(OffsetRange range) const {
+absl::StatusOr<log::BatchCopy> Partition::ReadIntact(OffsetRange range) const {
   ASSIGN_OR_RETURN(const std::shared_ptr<const log::PartitionLog> log, Log());
   const Offset from = std::max(range.begin, log->facts().log_start);
-  ASSIGN_OR_RETURN(const log::CheckOutcome checked,
-                   log->Check({.from = from, .bytes_max = kMiB}, nullptr));
+  log::BatchCopy copy{{from, from}};
+  const auto add = [&](const record::BatchView& batch) {
+    return copy.Add(batch, range.end);
+  };
+  ASSIGN_OR_RETURN(
+      const log::CheckOutcome checked,
+      log->Check({.from = from, .bytes_max = 2 * kMiB, .inspect = add},
+                 nullptr));
   // Later damage is not reported yet, because this log would be replaced before
   // the leader has the intact batches.
-  if (checked.bytes == 0) {
+  if (checked.bytes == 0)
     RETURN_IF_ERROR(VerifyBatchesAt(*this, from, /*bytes_max=*/1));
-    return std::string();
-  }
-  std::string buffer;
-  ASSIGN_OR_RETURN(const log::ReadOutcome read,
-                   log->Read(from, std::min(range.end, checked.next_offset),
-                             kMiB, nullptr, [&buffer](size_t size) {
-                               buffer.resize(size);
-                               return buffer.data();
-                             }));
-  return std::string(read.bytes);
+  return copy;
 }
 
 template <typename Outcome, typename ReadLog>

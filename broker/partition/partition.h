@@ -126,7 +126,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
     // Appends batches from set-aside, on a worker. Needed if `network` is set.
     std::function<absl::Status(log::PartitionLog*)> continue_log = nullptr;
     // Reads batches from set-aside, on a worker. Needed if `network` is set.
-    std::function<absl::StatusOr<std::string>(OffsetRange, size_t attempt)>
+    std::function<absl::StatusOr<log::BatchCopy>(OffsetRange, size_t attempt)>
         read_set_aside = nullptr;
     // May be null. Records may then always be deleted by age.
     ClockWatch* clock = nullptr;
@@ -375,8 +375,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
   absl::Status ContinueFromSetAside(log::PartitionLog* log) const override {
     return deps_.continue_log(log);
   }
-  absl::StatusOr<std::string> ReadSetAside(OffsetRange range,
-                                           size_t attempt) const override {
+  absl::StatusOr<log::BatchCopy> ReadSetAside(OffsetRange range,
+                                              size_t attempt) const override {
     return deps_.read_set_aside(range, attempt);
   }
   void ReplaceLog(const absl::Status& why) override {
@@ -385,7 +385,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
   bool IsDamaged() const override { return damage_.IsDamaged(); }
   bool IsInSyncHere() const override { return now_->leadership.in_sync_here; }
   bool TakeAwaited() override { return readers_.TakeAwaited(); }
-  absl::StatusOr<std::string> ReadIntact(OffsetRange range) const override;
+  absl::StatusOr<log::BatchCopy> ReadIntact(OffsetRange range) const override;
   bool IsCompacted() const override {
     return now_->settings.log.compaction.enabled;
   }

@@ -109,13 +109,13 @@ void ExchangeCopies(const std::shared_ptr<Partition>& partition,
   if (!start.copy().encoded().empty()) {
     partition->loop()->PostAlways([partition, start] {
       if (!partition->Serve(LeaderEpoch(start.leader_epoch())).ok()) return;
-      partition->damage().repair()->OnCopy(Offset(start.copy().begin()),
-                                           start.copy().encoded());
+      const internal::v1::WantedBatches& copy = start.copy();
+      partition->damage().repair()->OnCopy(
+          {{Offset(copy.begin()), Offset(copy.end())}, copy.encoded()});
     });
   }
   const std::optional<OffsetRange> wanted =
       partition->damage().repair()->Wanted(
-          Offset(start.log_end()),
           start.has_copy() ? Offset(start.copy().begin()) : kNoOffset);
   if (!wanted.has_value()) return;
   agreed->mutable_wanted()->set_begin(wanted->begin.value());

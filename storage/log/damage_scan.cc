@@ -39,6 +39,16 @@ bool AreIntactBatches(const Segment& segment, int64_t begin, int64_t end,
 
 }  // namespace
 
+std::optional<Offset> ClaimedBegin(const DamagedSpan& span) {
+  const absl::StatusOr<record::BatchHeader> header =
+      span.segment->HeaderAt(span.position);
+  if (!header.ok() || header->base_offset <= span.offsets.begin ||
+      header->base_offset >= span.offsets.end) {
+    return std::nullopt;
+  }
+  return header->base_offset;
+}
+
 DamageScan::DamageScan(const SegmentList& segments,
                        std::shared_ptr<const EpochHistory> epochs,
                        ReplacementBatches replacements)
@@ -88,6 +98,7 @@ absl::Status DamageScan::Run() {
                       .size = end.position - part.begin.position,
                       .epoch_before = epoch_,
                       .timestamp_before_ms = timestamp_ms_});
+    spans_.back().claimed_begin = ClaimedBegin(spans_.back());
     part.begin = end;
   }
   if (part.begin.offset >= part.end.offset) unread_.pop_front();

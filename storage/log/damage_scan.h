@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -20,6 +21,9 @@
 #include "storage/log/segment_list.h"
 
 namespace barnabas::log {
+
+// Reads DamagedSpan::claimed_begin from the segment.
+std::optional<Offset> ClaimedBegin(const DamagedSpan& span);
 
 class DamageScan {
  public:

@@ -140,9 +140,9 @@ class DiskLogDirectory final : public LogDirectory {
                                           std::string_view cause) override;
   absl::StatusOr<int64_t> ContinueFromSetAside(const TopicPartition& partition,
                                                PartitionLog* log) override;
-  absl::StatusOr<std::string> ReadSetAside(const TopicPartition& partition,
-                                           OffsetRange range,
-                                           size_t attempt) override;
+  absl::StatusOr<BatchCopy> ReadSetAside(const TopicPartition& partition,
+                                         OffsetRange range,
+                                         size_t attempt) override;
   absl::StatusOr<bool> LimitSetAside(
       int64_t bytes_max, const std::set<TopicPartition>& needed) override {
     absl::MutexLock lock(&set_aside_mutex_);
@@ -507,18 +507,17 @@ absl::StatusOr<int64_t> DiskLogDirectory::ContinueFromSetAside(
   return 0;
 }
 
-absl::StatusOr<std::string> DiskLogDirectory::ReadSetAside(
+absl::StatusOr<BatchCopy> DiskLogDirectory::ReadSetAside(
     const TopicPartition& partition, OffsetRange range, size_t attempt) {
   absl::ReaderMutexLock lock(&set_aside_mutex_);
   ASSIGN_OR_RETURN(const std::vector<std::string> entries,
                    LogsInSetAside(partition));
   for (size_t i = 0; i < entries.size(); ++i) {
     const std::string& entry = entries[(attempt + i) % entries.size()];
-    ASSIGN_OR_RETURN(std::string batches,
-                     ReadEntry(options_.files, entry, range));
-    if (!batches.empty()) return batches;
+    ASSIGN_OR_RETURN(BatchCopy copy, ReadEntry(options_.files, entry, range));
+    if (!copy.batches.empty()) return copy;
   }
-  return std::string();
+  return BatchCopy{{range.begin, range.begin}};
 }
 
 absl::StatusOr<std::vector<std::string>> DiskLogDirectory::LogsInSetAside(
@@ -529,7 +528,9 @@ absl::StatusOr<std::vector<std::string>> DiskLogDirectory::LogsInSetAside(
   ASSIGN_OR_RETURN(const std::vector<std::string> names,
                    options_.files->List(folder));
   for (const std::string& name : names) {
-    if (PartitionOfEntry(name) != partition) continue;
+    // The manual tells operators to protect an entry with this suffix.
+    if (PartitionOfEntry(AsStd(absl::StripSuffix(name, ".keep"))) != partition)
+      continue;
     const std::string entry = JoinPath(folder, name);
     ASSIGN_OR_RETURN(const bool is_log, IsLogOf(partition, entry));
     if (is_log) entries.push_back(entry);

@@ -35,6 +35,7 @@
 #include "proto/types/topic_partition.h"
 #include "storage/env/clock.h"
 #include "storage/env/file.h"
+#include "storage/log/batch_copy.h"
 #include "storage/log/identity.h"
 #include "storage/log/journal.h"
 #include "storage/log/log_config.h"
@@ -123,7 +124,7 @@ class LogDirectory {
       const TopicPartition& partition, PartitionLog* log) = 0;
   // Returns batches from one entry of the partition (ReadEntry), or none. The
   // entries that have some take turns by `attempt`.
-  virtual absl::StatusOr<std::string> ReadSetAside(
+  virtual absl::StatusOr<BatchCopy> ReadSetAside(
       const TopicPartition& partition, OffsetRange range, size_t attempt) = 0;
   virtual absl::StatusOr<bool> LimitSetAside(
       int64_t bytes_max, const std::set<TopicPartition>& needed) = 0;

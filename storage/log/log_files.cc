@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "proto/types/status_macros.h"
+#include "storage/log/checkpoint_file.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
 
@@ -54,6 +55,13 @@ absl::StatusOr<LogFiles> ListLogFiles(env::FileSystem* files,
 absl::Status RemoveIfPresent(env::FileSystem* files, const std::string& path) {
   const absl::Status status = files->RemoveFile(path);
   return absl::IsNotFound(status) ? absl::OkStatus() : status;
+}
+
+absl::StatusOr<EpochHistory> ReadStoredEpochs(env::FileSystem* files,
+                                              const std::string& directory) {
+  ASSIGN_OR_RETURN(const std::optional<std::string> text,
+                   ReadSmallFile(files, JoinPath(directory, kEpochFileName)));
+  return EpochHistory::Parse(text.value_or("")).value_or(EpochHistory());
 }
 
 absl::Status RemoveSegmentFiles(env::FileSystem* files,

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "proto/types/offsets.h"
 #include "storage/env/file.h"
+#include "storage/log/epoch_history.h"
 
 namespace barnabas::log {
 
@@ -32,6 +33,11 @@ struct LogFiles {
 
 absl::StatusOr<LogFiles> ListLogFiles(env::FileSystem* files,
                                       const std::string& directory);
+
+// Returns an empty history if the file is missing or damaged. Recovery then
+// rebuilds it from the batches.
+absl::StatusOr<EpochHistory> ReadStoredEpochs(env::FileSystem* files,
+                                              const std::string& directory);
 
 // Removes the files of a segment, if they exist. Does not sync the directory.
 absl::Status RemoveSegmentFiles(env::FileSystem* files,

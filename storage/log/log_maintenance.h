@@ -40,6 +40,7 @@
 
 namespace barnabas::log {
 
+struct BatchCopy;
 class DamageScan;
 struct DamagedSpan;
 struct KeptRange;
@@ -106,8 +107,8 @@ class LogMaintenance {
   // durably. Returns the rest of the span, whose size may be 0. INVALID_RECORD
   // if their offsets, epochs or sizes do not fit. OVERLOADED if the end of a
   // compaction must be awaited.
-  virtual absl::StatusOr<DamagedSpan> RestoreBatches(
-      const DamagedSpan& span, std::string_view batches) = 0;
+  virtual absl::StatusOr<DamagedSpan> RestoreBatches(const DamagedSpan& span,
+                                                     const BatchCopy& copy) = 0;
   // Returns a job that gives up the spans of a complete scan, which must have
   // one. Run it like a compaction. It is null until the damaged segments are
   // closed and synced, and while another job exists: call again then.

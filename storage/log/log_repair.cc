@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/log/batch_copy.h"
 #include "storage/log/compaction_pass.h"
 #include "storage/log/damage_scan.h"
 #include "storage/log/file_names.h"
@@ -62,7 +63,7 @@ std::unique_ptr<DamageScan> SegmentedLog::StartDamageScan() const {
 }
 
 absl::StatusOr<DamagedSpan> SegmentedLog::RestoreBatches(
-    const DamagedSpan& span, std::string_view batches) {
+    const DamagedSpan& span, const BatchCopy& copy) {
   RETURN_IF_ERROR(shut_);
   const SegmentList segments = Segments();
   if (std::count(segments.begin(), segments.end(), span.segment) == 0)
@@ -70,8 +71,11 @@ absl::StatusOr<DamagedSpan> SegmentedLog::RestoreBatches(
   const bool gaps = config_.compaction.enabled;
   // A copy that is less compacted has further batches between these.
   ASSIGN_OR_RETURN(const std::string same,
-                   gaps ? SameBatches(span, batches) : std::string());
-  if (!same.empty()) batches = same;
+                   gaps ? SameBatches(span, copy.batches) : std::string());
+  const bool is_same = !same.empty();
+  if (!is_same && copy.offsets.begin != span.offsets.begin)
+    return CopyDoesNotFit(span);
+  const std::string_view batches = is_same ? same : copy.batches;
   DamagedSpan rest = span;
   record::BatchReader reader(batches);
   while (true) {
@@ -90,15 +94,18 @@ absl::StatusOr<DamagedSpan> SegmentedLog::RestoreBatches(
     rest.position += header.SizeBytes();
     rest.size -= header.SizeBytes();
   }
-  const bool whole =
-      rest.size == 0 && (rest.offsets.Empty() ||
-                         (gaps && rest.offsets.end < span.segment->next()));
+  // Superseded batches must not take the place of the one that was here. Their
+  // size may fit by chance if the copy ends before that batch.
+  if (gaps && !is_same && span.claimed_begin >= rest.offsets.begin)
+    return CopyDoesNotFit(span);
+  const bool ends_with_gap = gaps && rest.offsets.end < span.segment->next() &&
+                             (is_same || copy.offsets.end >= span.offsets.end);
+  const bool whole = rest.size == 0 && (rest.offsets.Empty() || ends_with_gap);
   // A copy that is less compacted may have keys whose tombstones are gone here.
-  const bool part =
-      rest.size > 0 && !rest.offsets.Empty() &&
-      (!same.empty() || facts().tombstone_floor <= span.offsets.begin);
+  const bool part = rest.size > 0 && !rest.offsets.Empty() &&
+                    (is_same || facts().tombstone_floor <= span.offsets.begin);
   if (rest.size == span.size || (!whole && !part)) return CopyDoesNotFit(span);
-  if (gaps && !whole && same.empty()) {
+  if (gaps && !whole && !is_same) {
     // Compaction must read the later tombstones again before it removes them.
     if (!compaction_.expired())
       return MakeError(ErrorCode::kOverloaded, "a compaction is running");
@@ -110,6 +117,7 @@ absl::StatusOr<DamagedSpan> SegmentedLog::RestoreBatches(
       file.WriteAt(span.position, {batches.substr(0, span.size - rest.size)}));
   const absl::Status synced = file.Sync();
   if (!synced.ok()) return Fail(synced);
+  rest.claimed_begin = ClaimedBegin(rest);
   return rest;
 }
 

@@ -93,14 +93,6 @@ absl::Status RaiseTombstoneFloor(env::FileSystem* files,
   return WriteOffsetFile(files, folder, kTombstoneFloorFileName, lost_end);
 }
 
-// Recovery rebuilds a missing or damaged history from the batches.
-absl::StatusOr<EpochHistory> ReadStoredEpochs(env::FileSystem* files,
-                                              const std::string& folder) {
-  ASSIGN_OR_RETURN(const std::optional<std::string> text,
-                   ReadSmallFile(files, JoinPath(folder, kEpochFileName)));
-  return EpochHistory::Parse(text.value_or("")).value_or(EpochHistory());
-}
-
 // Writes segments without records for `lost`. It begins with the last one, so
 // that it can be repeated after an interruption.
 absl::Status FillLostOffsets(env::FileSystem* files, const std::string& folder,

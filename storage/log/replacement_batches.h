@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,8 @@ struct DamagedSpan {
   // These belong to the last intact batch before the span.
   LeaderEpoch epoch_before;
   int64_t timestamp_before_ms = -1;
+  // The base offset in the first damaged header, if a gap lies before it.
+  std::optional<Offset> claimed_begin = std::nullopt;
 };
 
 struct Replacement {

@@ -104,7 +104,7 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
                                          const absl::Status& ran) override;
   std::unique_ptr<DamageScan> StartDamageScan() const override;
   absl::StatusOr<DamagedSpan> RestoreBatches(const DamagedSpan& span,
-                                             std::string_view batches) override;
+                                             const BatchCopy& copy) override;
   absl::StatusOr<std::unique_ptr<CompactionJob>> StartDamageRemoval(
       const DamageScan& scan) override;
   absl::StatusOr<Offset> RollActive(RollWhen when) override;

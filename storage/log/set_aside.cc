@@ -6,14 +6,16 @@
 #include <tuple>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "glog/logging.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
-#include "storage/log/batch_scan.h"
+#include "storage/log/epoch_history.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/log_files.h"
+#include "storage/log/log_reader.h"
 #include "storage/log/offset_file.h"
 #include "storage/log/segment.h"
 
@@ -84,6 +86,42 @@ absl::StatusOr<record::BatchHeader> HeaderInEntry(
   return place.segment->HeaderAt(place.position);
 }
 
+// Passes the batches from `from` on to `take`, until it returns false or a
+// batch is damaged, as one usually is. No checksum covers offsets and epochs,
+// so they get the checks of an open log.
+void ScanEntry(env::FileSystem* files, const std::string& entry,
+               const std::vector<Offset>& bases, const EpochHistory& epochs,
+               Offset from,
+               absl::FunctionRef<bool(const record::BatchView&)> take) {
+  const auto history = std::make_shared<const EpochHistory>(epochs);
+  for (bool more = true; more;) {
+    const absl::StatusOr<EntryPlace> place =
+        FindInEntry(files, entry, bases, from);
+    if (!place.ok()) return;
+    const Segment& segment = *place->segment;
+    ReadCursor cursor{from, segment.base(), place->position};
+    int64_t position = place->position;
+    const auto inspect = [&](const record::BatchView& batch) {
+      position += batch.header.SizeBytes();
+      // Only a later batch or segment can show that a gap is no damage.
+      more =
+          (batch.header.base_offset == from || segment.base() < bases.back() ||
+           segment.HeaderAt(position).ok()) &&
+          take(batch);
+      from = batch.header.NextOffset();
+      return more;
+    };
+    const LogReader reader(
+        {.segments = std::make_shared<SegmentList>(SegmentList{place->segment}),
+         .start = segment.base(),
+         .end = segment.next(),
+         .epochs = history});
+    const absl::StatusOr<CheckOutcome> checked = reader.CheckBatches(
+        {.from = from, .bytes_max = INT32_MAX, .inspect = inspect}, &cursor);
+    if (!checked.ok() || !checked->damage.ok() || checked->bytes == 0) return;
+  }
+}
+
 // Whether the entry has the last record of a log with `facts`. Its earlier
 // records are then equal too.
 bool HasLastRecord(env::FileSystem* files, const std::string& entry,
@@ -148,50 +186,38 @@ absl::StatusOr<int64_t> ContinueFrom(env::FileSystem* files,
       !HasLastRecord(files, entry, listing.segments, facts)) {
     return 0;
   }
-  const absl::StatusOr<EntryPlace> next =
-      FindInEntry(files, entry, listing.segments, facts.log_end);
-  if (!next.ok()) return 0;
-  BatchScan scan(next->segment->file(), next->position, next->segment->size());
+  ASSIGN_OR_RETURN(const EpochHistory epochs, ReadStoredEpochs(files, entry));
   int64_t bytes = 0;
-  while (bytes < kMiB) {
-    // The entry is usually damaged somewhere.
-    const std::optional<record::BatchView> batch =
-        scan.Next().value_or(std::nullopt);
-    if (!batch.has_value()) break;
+  absl::Status appended;
+  const auto append = [&](const record::BatchView& batch) {
     const PartitionLog::Facts now = log->facts();
-    const record::BatchHeader& header = batch->header;
-    if (header.base_offset < now.log_end ||
-        (header.base_offset > now.log_end && !compacted->has_gaps) ||
+    const record::BatchHeader& header = batch.header;
+    if ((header.base_offset > now.log_end && !compacted->has_gaps) ||
         header.leader_epoch < now.last_epoch ||
         !IsSafeToTake(header, *compacted, *log)) {
-      break;
+      return false;
     }
-    RETURN_IF_ERROR(log->AppendAsFollower(
-        {.header = header, .slices = {&batch->bytes, 1}}));
+    appended =
+        log->AppendAsFollower({.header = header, .slices = {&batch.bytes, 1}});
     bytes += header.SizeBytes();
-  }
+    return appended.ok() && bytes < kMiB;
+  };
+  ScanEntry(files, entry, listing.segments, epochs, facts.log_end, append);
+  RETURN_IF_ERROR(appended);
   return bytes;
 }
 
-absl::StatusOr<std::string> ReadEntry(env::FileSystem* files,
-                                      const std::string& entry,
-                                      OffsetRange range) {
+absl::StatusOr<BatchCopy> ReadEntry(env::FileSystem* files,
+                                    const std::string& entry,
+                                    OffsetRange range) {
   ASSIGN_OR_RETURN(const LogFiles listing, ListLogFiles(files, entry));
-  std::string batches;
-  const absl::StatusOr<EntryPlace> first =
-      FindInEntry(files, entry, listing.segments, range.begin);
-  if (!first.ok()) return batches;
-  BatchScan scan(first->segment->file(), first->position,
-                 first->segment->size());
-  while (const auto batch = scan.Next().value_or(std::nullopt)) {
-    if (batch->header.NextOffset() > range.end ||
-        (!batches.empty() &&
-         std::ssize(batches) + batch->header.SizeBytes() > kMiB)) {
-      break;
-    }
-    batches.append(batch->bytes);
-  }
-  return batches;
+  BatchCopy copy{{range.begin, range.begin}};
+  // The receiver checks the epochs. The entry's history may lack the last ones.
+  ScanEntry(files, entry, listing.segments, EpochHistory(), range.begin,
+            [&](const record::BatchView& batch) {
+              return copy.Add(batch, range.end);
+            });
+  return copy;
 }
 
 absl::Status RemoveCopiedSegments(env::FileSystem* files,

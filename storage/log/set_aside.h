@@ -22,6 +22,7 @@
 #include "proto/types/offsets.h"
 #include "proto/types/topic_partition.h"
 #include "storage/env/file.h"
+#include "storage/log/batch_copy.h"
 #include "storage/log/partition_log.h"
 
 namespace barnabas::log {
@@ -42,11 +43,10 @@ absl::StatusOr<int64_t> ContinueFrom(env::FileSystem* files,
                                      const std::string& entry,
                                      PartitionLog* log);
 
-// Returns the first intact batches that `entry` has within `range`, if any: one
-// batch, or up to 1 MiB.
-absl::StatusOr<std::string> ReadEntry(env::FileSystem* files,
-                                      const std::string& entry,
-                                      OffsetRange range);
+// Returns the first intact batches that `entry` has within `range`, if any.
+absl::StatusOr<BatchCopy> ReadEntry(env::FileSystem* files,
+                                    const std::string& entry,
+                                    OffsetRange range);
 
 // Deletes the segments of `entry` whose records `log` has durably. What
 // ContinueFrom needs for this log remains.

@@ -10,6 +10,7 @@
 #include "broker/partition/batch_verification.h"
 #include "storage/record/batch_reader.h"
 #include "tests/broker/replication/copying_cluster.h"
+#include "tests/support/batches.h"
 #include "tests/support/matchers.h"
 
 namespace barnabas::broker {
@@ -35,8 +36,8 @@ class LeaderRepairTest : public testing::Test {
     batch_bytes_ = std::ssize(cluster_.BytesOf(1)) / 6;
   }
 
-  void Damage(int64_t batch, int64_t byte = kRecordByte) {
-    cluster_.FilesOf(1)->FlipBits(
+  void Damage(int64_t batch, int64_t byte = kRecordByte, int32_t broker = 1) {
+    cluster_.FilesOf(broker)->FlipBits(
         "d/" + cluster_.key().ToString() + "/00000000000000000000.log",
         batch * batch_bytes_ + byte, 1);
   }
@@ -47,7 +48,7 @@ class LeaderRepairTest : public testing::Test {
     cluster_.Start(2);
     cluster_.RunFor(absl::Seconds(10));
   }
-  void ElectUnclean() {
+  void ElectUnclean(absl::Duration wait = absl::Seconds(15)) {
     const LeaderEpoch next = cluster_.state().leader_epoch.Next();
     cluster_.Change([next](internal::v1::PartitionChangeRecord& change) {
       change.set_leader(1);
@@ -55,7 +56,7 @@ class LeaderRepairTest : public testing::Test {
                         1}
           .WriteTo(change.mutable_loss());
     });
-    cluster_.RunFor(absl::Seconds(15));
+    cluster_.RunFor(wait);
   }
   // The numbers of the batches that have records.
   std::vector<int64_t> BatchesOn(int32_t broker) {
@@ -131,6 +132,119 @@ TEST_F(LeaderRepairTest, ALogThatDoesNotOpenKeepsItsIntactBatches) {
   ElectUnclean();
   StartFollower();
   EXPECT_THAT(BatchesOn(2), testing::ElementsAre(0, 1, 2, 3, 5));
+}
+
+TEST_F(LeaderRepairTest, AnOldLogRestoresBatchesBehindALostOne) {
+  StartFollower();
+  Damage(1);
+  Damage(4);
+  Damage(1, kRecordByte, /*broker=*/2);
+  ASSERT_FALSE(VerifyBatchesAt(*cluster_.PartitionOn(2), Offset(5), 1).ok());
+  cluster_.RunFor(absl::Seconds(10));
+  ElectUnclean();
+  EXPECT_THAT(BatchesOn(1), testing::ElementsAre(0, 2, 3, 4, 5));
+}
+
+TEST_F(LeaderRepairTest, NothingIsGivenUpWhileAFollowerCopiesTowardsIt) {
+  StartFollower();
+  const std::string value(kMiB / 2, 'v');
+  for (uint64_t ticket = 6; ticket < 26; ++ticket) {
+    cluster_.ProduceKeyed(1, ticket, "key", value);
+    cluster_.RunFor(absl::Milliseconds(100));
+  }
+  const std::string intact = cluster_.BytesOf(1);
+  Damage(0, std::ssize(intact) - 1);
+  Damage(0, kRecordByte, /*broker=*/2);
+  cluster_.Isolate(2, true);
+  ASSERT_FALSE(VerifyBatchesAt(*cluster_.PartitionOn(2), Offset(0), 1).ok());
+  cluster_.RunFor(absl::Seconds(10));
+  ASSERT_EQ(cluster_.FactsOf(2).log_end, Offset(0));
+  ASSERT_FALSE(VerifyBatchesAt(*cluster_.PartitionOn(1), Offset(49), 1).ok());
+  ElectUnclean(absl::ZeroDuration());
+  cluster_.Isolate(2, false);
+  for (int i = 0; i < 50'000 && cluster_.FactsOf(2).log_end < Offset(35); ++i)
+    cluster_.RunFor(absl::Microseconds(100));
+  // The link is slow.
+  cluster_.Isolate(2, true);
+  cluster_.RunFor(absl::Seconds(15));
+  ASSERT_THAT(cluster_.FactsOf(2).log_end.value(),
+              testing::AllOf(testing::Ge(35), testing::Lt(49)));
+  cluster_.Isolate(2, false);
+  cluster_.RunFor(absl::Seconds(15));
+  EXPECT_TRUE(cluster_.BytesOf(1) == intact);
+}
+
+// The leader has removed the batches before "needed", and a later tombstone.
+// The follower has them all, and the former have the size of that batch.
+class GapRepairTest : public testing::Test {
+ protected:
+  // Positions in a batch.
+  static constexpr int64_t kMagicByte = 16;
+  static constexpr int64_t kRecordByte = 70;
+
+  void Fill(int superseded, int64_t value_bytes) {
+    const std::string value(value_bytes, 'v');
+    Produce("first", "value");
+    for (int i = 0; i < superseded; ++i) Produce("before", value);
+    Produce("needed", value);
+    Produce("before", std::nullopt);
+    for (int pass = 0; pass < 2; ++pass) {
+      Produce("last", "value");
+      cluster_.Compact(1);
+      // The follower also writes its buffered batches to the segment.
+      cluster_.RunFor(absl::Minutes(2));
+    }
+    intact_ = cluster_.BytesOf(1);
+    ASSERT_FALSE(cluster_.KeysOn(1).contains("before"));
+  }
+  void Produce(const std::string& key,
+               const std::optional<std::string>& value) {
+    cluster_.ProduceKeyed(1, ++ticket_, key, value);
+    cluster_.RunFor(absl::Milliseconds(100));
+  }
+  // Damages a byte of "needed" on the leader, and a key on the follower.
+  void DamageAndRepair(int64_t leader_byte, const std::string& follower_key) {
+    const std::string path =
+        "d/" + cluster_.key().ToString() + "/00000000000000000000.log";
+    cluster_.FilesOf(1)->FlipBits(
+        path, support::HeaderOf(intact_).SizeBytes() + leader_byte, 1);
+    cluster_.FilesOf(2)->FlipBits(
+        path, static_cast<int64_t>(cluster_.BytesOf(2).find(follower_key)), 1);
+    ASSERT_FALSE(
+        VerifyBatchesAt(*cluster_.PartitionOn(2), Offset(0), 9 * kMiB).ok());
+    cluster_.RunFor(absl::Seconds(30));
+  }
+  bool IsLeaderIntact() {
+    return VerifyBatchesAt(*cluster_.PartitionOn(1), Offset(0), kMiB).ok();
+  }
+
+  CopyingCluster cluster_{1,
+                          2,
+                          {{"cleanup.policy", "compact"},
+                           {"delete.retention.ms", "1"},
+                           {"min.cleanable.dirty.ratio", "1"}},
+                          image::kSafeguardsLevel};
+  uint64_t ticket_ = 0;
+  std::string intact_;
+};
+
+TEST_F(GapRepairTest, TheLeaderGetsItsBatchFromBehindALongGap) {
+  Fill(/*superseded=*/15, /*value_bytes=*/100'000);
+  DamageAndRepair(kRecordByte, "last");
+  ASSERT_EQ(cluster_.state().isr.size(), 2u);
+  EXPECT_TRUE(cluster_.BytesOf(1) == intact_);
+}
+
+TEST_F(GapRepairTest, ASupersededBatchOfTheSameSizeDoesNotHideALoss) {
+  Fill(/*superseded=*/1, /*value_bytes=*/100);
+  DamageAndRepair(kRecordByte, "needed");
+  EXPECT_FALSE(IsLeaderIntact());
+}
+
+TEST_F(GapRepairTest, ASupersededBatchDoesNotReplaceOneWithoutAHeader) {
+  Fill(/*superseded=*/1, /*value_bytes=*/100);
+  DamageAndRepair(kMagicByte, "needed");
+  EXPECT_FALSE(IsLeaderIntact());
 }
 
 // The follower's old log has a key whose tombstone the leader has removed, just

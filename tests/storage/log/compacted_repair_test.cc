@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "proto/types/transactions.h"
+#include "storage/log/batch_copy.h"
 #include "storage/log/damage_scan.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
@@ -30,6 +31,7 @@ class CompactedRepairTest : public testing::Test {
     PartitionLog::Options options = OptionsOn(&files_, &clock_);
     options.directory = folder;
     options.config.compaction.enabled = true;
+    options.config.offset_gaps = true;
     options.config.compaction.delete_retention_ms = 0;
     return PartitionLog::Open(options).value();
   }
@@ -43,6 +45,8 @@ class CompactedRepairTest : public testing::Test {
     int64_t clean_end = 0;
     int64_t floor = 0;
     int64_t leader_floor = 0;
+    // The position of a damaged byte in the entry.
+    std::optional<int64_t> damaged = std::nullopt;
   };
   // Returns the end of a log that has the first of the `batches`, and continues
   // from an entry with all of them.
@@ -52,6 +56,10 @@ class CompactedRepairTest : public testing::Test {
     const std::unique_ptr<PartitionLog> old = Open(entry);
     for (const std::string& batch : batches) Copy(*old, batch);
     EXPECT_OK(old->Close());
+    if (compacted.damaged.has_value()) {
+      files_.FlipBits(JoinPath(entry, FileName(Offset(0), kLogSuffix)),
+                      *compacted.damaged, 64);
+    }
     EXPECT_OK(WriteOffsetFile(&files_, entry, kCleanEndFileName,
                               Offset(compacted.clean_end)));
     EXPECT_OK(WriteOffsetFile(&files_, entry, kTombstoneFloorFileName,
@@ -103,6 +111,28 @@ TEST_F(CompactedRepairTest, NoTransactionIsLeftWithoutItsMarker) {
   EXPECT_EQ(ContinuedEnd({transactional_, plain_, emptied_}, both), 20);
 }
 
+// No checksum covers these fields, and a higher offset looks like a gap.
+TEST_F(CompactedRepairTest, ALogTakesNoBatchWithADamagedOffsetOrEpoch) {
+  constexpr int64_t kOffsetByte = 7;
+  constexpr int64_t kEpochByte = 15;
+  const std::vector batches{plain_, plain_, plain_, plain_};
+  for (const int64_t batch : {1, 2, 3}) {
+    for (const int64_t byte : {kOffsetByte, kEpochByte}) {
+      SCOPED_TRACE(testing::Message() << "batch " << batch << " byte " << byte);
+      const int64_t position = batch * std::ssize(plain_);
+      EXPECT_EQ(ContinuedEnd(batches, {.damaged = position + byte}),
+                10 * batch);
+      if (byte != kOffsetByte) continue;
+      ASSERT_OK_AND_ASSIGN(
+          const BatchCopy copy,
+          ReadEntry(&files_, "entry" + std::to_string(entries_),
+                    {Offset(0), Offset(1000)}));
+      EXPECT_EQ(std::ssize(copy.batches), position);
+      EXPECT_EQ(copy.offsets.end, Offset(10 * batch));
+    }
+  }
+}
+
 TEST_F(CompactedRepairTest, CompactionRemovesADeletedKeyThatACopyBringsBack) {
   const std::unique_ptr<PartitionLog> log = Open("log");
   const int64_t now = clock_.WallMs();
@@ -126,7 +156,8 @@ TEST_F(CompactedRepairTest, CompactionRemovesADeletedKeyThatACopyBringsBack) {
   ASSERT_OK(
       cleaning
           .RestoreBatches(scan()->spans().at(0),
-                          support::Stored(first, Offset(0), LeaderEpoch(0)))
+                          {{Offset(0), Offset(2)},
+                           support::Stored(first, Offset(0), LeaderEpoch(0))})
           .status());
   ASSERT_OK_AND_ASSIGN(auto job, cleaning.StartDamageRemoval(*scan()));
   ASSERT_NE(job, nullptr);

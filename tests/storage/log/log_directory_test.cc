@@ -412,12 +412,18 @@ TEST_F(LogDirectoryTest, ARetiredLogLosesOnlyWhatItsSuccessorHas) {
 
 TEST_F(LogDirectoryTest, ARenamedEntryStaysInSetAside) {
   ASSERT_OK_AND_ASSIGN(const auto directory, Open());
-  ASSERT_OK(directory->OpenLog(Partition(1, 0), "t", {}));
+  ASSERT_OK_AND_ASSIGN(auto log, directory->OpenLog(Partition(1, 0), "t", {}));
+  ASSERT_OK(AppendTo(log.get(), support::SimpleBatch(5, clock_.WallMs())));
+  ASSERT_OK(log->Close());
   ASSERT_OK_AND_ASSIGN(const std::string path,
                        directory->Retire(Partition(1, 0), "why"));
   ASSERT_OK(files_.Rename(path, path + ".keep"));
   ASSERT_OK(directory->LimitSetAside(0, {}));
   EXPECT_TRUE(files_.Exists(path + ".keep"));
+
+  ASSERT_OK_AND_ASSIGN(log, directory->OpenLog(Partition(1, 0), "t", {}));
+  ASSERT_OK(directory->ContinueFromSetAside(Partition(1, 0), log.get()));
+  EXPECT_EQ(log->facts().log_end, Offset(5)) << "repairs still use it";
 }
 
 TEST_F(LogDirectoryTest, AStartRemovesOnlyLogsFromTheFolderOfDeletedOnes) {
