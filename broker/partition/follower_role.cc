@@ -45,6 +45,11 @@ absl::Status FollowerRole::CheckDisk() const {
   return deps_.disk == nullptr ? absl::OkStatus() : deps_.disk->Check();
 }
 
+absl::Status FollowerRole::CheckUndamaged() const {
+  if (!owner_->IsDamaged()) return absl::OkStatus();
+  return MakeError(ErrorCode::kCorruptLog, "the log is damaged");
+}
+
 bool FollowerRole::MayUseReserve() const {
   if (CheckDisk().ok() || !owner_->causes().below_minimum ||
       !deps_.disk->HasAllowance() || deps_.syncer->lent()) {
@@ -69,9 +74,7 @@ void FollowerRole::Connect() {
   absl::Status usable = deps_.syncer->CheckUsable();
   if (usable.ok() && !owner_->IsInSyncHere() && !MayUseReserve() && !needs_mark)
     usable = CheckDisk();
-  // It must not be in sync when its log is replaced by an empty one.
-  if (owner_->IsDamaged())
-    usable = MakeError(ErrorCode::kCorruptLog, "the log is damaged");
+  if (usable.ok()) usable = CheckUndamaged();
   if (!usable.ok()) return Retry(usable);
   const std::shared_ptr<void> owner = owner_->Share();
   stream_ = deps_.network->Follow(
@@ -139,6 +142,8 @@ void FollowerRole::OnAnswer(uint64_t session, const ReplicaAnswer& answer) {
 }
 
 void FollowerRole::OnAgreed(const internal::v1::ReplicaMark& mark) {
+  if (const absl::Status intact = CheckUndamaged(); !intact.ok())
+    return Retry(intact);
   state_ = State::kCopying;
   probe_ = 0;
   leader_high_watermark_ = leader_log_start_ = Offset(0);

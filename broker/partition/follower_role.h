@@ -166,6 +166,10 @@ class FollowerRole final : private CopyEvents {
   absl::Status AppendBatch(const CopiedBatches::Batch& batch);
   void AppendHeld();
   absl::Status CheckDisk() const;
+  // The replica must not join while its log is replaced by an empty one. The
+  // report of the damage changes the partition, so the leader ends all earlier
+  // sessions. This check keeps later ones from reporting a position.
+  absl::Status CheckUndamaged() const;
   bool MayUseReserve() const;
   // Reports again when the disk is no longer full.
   void AwaitSpace();

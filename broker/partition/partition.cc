@@ -214,6 +214,7 @@ absl::StatusOr<Partition::Positions> Partition::Serve(
       .held_by = stable.held_by,
       .local_start = std::max(start, facts.log_start),
       .remote = now->leadership.remote,
+      .partition_epoch = now->leadership.members.partition_epoch,
   };
 }
 

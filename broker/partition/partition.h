@@ -157,6 +157,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
     // The records from `log_start` up to here are only in the object store.
     Offset local_start = log_start;
     RemoteRange remote = {};
+    PartitionEpoch partition_epoch{0};
 
     // Where reading ends.
     Offset EndFor(Isolation isolation) const {

@@ -185,13 +185,15 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
       partition->loop(),
       [partition, epoch, follower_id = *follower_, self = shared_from_this(),
        id = start.session(), begin = agreed->begin, log_start = now->log_start,
-       log_end = now->log_end] {
+       log_end = now->log_end, partition_epoch = now->partition_epoch] {
         // The leadership may have changed since the comparison, or the new
         // leader may still change its log as a follower. Its log may also have
         // begun again at a trim, of which no batch would tell the follower.
+        // Another change may say that the follower gives up the compared log.
         const auto later = partition->Serve(epoch);
         if (!later.ok() || !partition->leader()->leading() ||
-            later->local_start > log_end) {
+            later->local_start > log_end ||
+            later->partition_epoch != partition_epoch) {
           self->OnLeadershipEnded(id, NotLeading());
           return;
         }

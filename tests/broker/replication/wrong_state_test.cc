@@ -182,6 +182,30 @@ TEST_F(WrongLeaderTest, ADamagedReplicaJoinsOnlyWithANewLog) {
   EXPECT_EQ(cluster_.state().isr.size(), 3u);
 }
 
+TEST_F(WrongLeaderTest, AReplicaDamagedDuringTheComparisonDoesNotJoin) {
+  const auto is_connected = [this] {
+    const replica::LeaderState& leader =
+        cluster_.PartitionOn(1)->leader()->state();
+    return leader.PositionOf(BrokerId(3)).connected;
+  };
+  cluster_.SetControllerDelay(absl::Seconds(2));
+  cluster_.Elect(1, {1, 2});
+  for (const bool connected : {false, true}) {
+    for (int i = 0; i < 10'000 && is_connected() != connected; ++i)
+      cluster_.RunFor(absl::Microseconds(10));
+    ASSERT_EQ(is_connected(), connected);
+  }
+  // The leader's answer is on its way.
+  cluster_.PartitionOn(3)->damage().ReportUnusable(
+      MakeError(ErrorCode::kCorruptRecord, "damaged"),
+      /*damaged=*/true);
+  cluster_.RunFor(absl::Seconds(1));
+  EXPECT_FALSE(is_connected());
+  EXPECT_FALSE(cluster_.PartitionOn(1)->leader()->state().HasOpenProposal());
+  cluster_.RunFor(absl::Seconds(10));
+  EXPECT_EQ(cluster_.BytesOf(3), committed_);
+}
+
 TEST_F(WrongLeaderTest, ReplicasWithDamageInDifferentBatchesAreAllRepaired) {
   const int64_t batch_bytes = std::ssize(committed_) / 4;
   for (const auto& [broker, batch] : {std::pair(1, 2), {2, 1}, {3, 1}}) {
