@@ -274,6 +274,15 @@ void PartitionTable::OnUnusable(const UnusableLog& log) {
       absl::MutexLock lock(&mutex_);
       if (partitions_.contains(log.key)) once_damaged_.insert(log.key);
     }
+    if (log.damaged && !log.lost && !log.repair_ended) {
+      // A reader of a replaced log must not have its successor emptied, which
+      // may be joining the in-sync replicas.
+      const std::shared_ptr<Partition> partition = Find(log.key);
+      if (partition == nullptr || copying_again_.contains(log.key) ||
+          !partition->damage().IsDamaged()) {
+        return;
+      }
+    }
     repair_.Add(log);
   });
 }

@@ -193,11 +193,10 @@ class Proposals {
   bool WasCarriedOut(const PartitionProposal& proposal,
                      const PartitionState& present) const {
     if (proposal.log_lost()) {
-      // From level 6 on, the report also ends a proposal that the caller joins.
-      return !IsMember(present) &&
-             (!image::ComparesLogs(image_) ||
-              present.partition_epoch.value() ==
-                  int64_t{proposal.partition_epoch()} + 1);
+      // From level 6 on, the report must change the partition epoch itself,
+      // which ends the caller's sessions and any proposal that it joins. The
+      // present epoch may come from a change before the damage.
+      return !IsMember(present) && !image::ComparesLogs(image_);
     }
     if (present.partition_epoch.value() !=
         int64_t{proposal.partition_epoch()} + 1) {

@@ -22,8 +22,9 @@
 // and the leader leaves the in-sync replicas.
 //
 // A proposal that was carried out before succeeds again without a change, so a
-// leader may repeat a call whose response was lost. The move of a partition
-// ends with the change that makes all its new replicas in sync.
+// leader may repeat a call whose response was lost. From level 6 on, log_lost
+// must be repeated with the present epochs. The move of a partition ends with
+// the change that makes all its new replicas in sync.
 //
 // Errors of the request: BROKER_NOT_REGISTERED, STALE_BROKER_EPOCH,
 // UNSUPPORTED_FEATURE below level 3 of the feature "metadata", LIMIT_EXCEEDED.

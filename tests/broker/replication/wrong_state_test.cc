@@ -206,6 +206,19 @@ TEST_F(WrongLeaderTest, AReplicaDamagedDuringTheComparisonDoesNotJoin) {
   EXPECT_EQ(cluster_.BytesOf(3), committed_);
 }
 
+TEST_F(WrongLeaderTest, ALateReportOfDamageDoesNotReplaceTheNewLog) {
+  const std::shared_ptr<Partition> old = cluster_.PartitionOn(3);
+  const auto report = [&] {
+    old->damage().ReportUnusable(
+        MakeError(ErrorCode::kCorruptRecord, "damaged"), /*damaged=*/true);
+    cluster_.RunFor(absl::Seconds(10));
+    return cluster_.PartitionOn(3);
+  };
+  const std::shared_ptr<Partition> successor = report();
+  ASSERT_NE(successor, old);
+  EXPECT_EQ(report(), successor);
+}
+
 TEST_F(WrongLeaderTest, ReplicasWithDamageInDifferentBatchesAreAllRepaired) {
   const int64_t batch_bytes = std::ssize(committed_) / 4;
   for (const auto& [broker, batch] : {std::pair(1, 2), {2, 1}, {3, 1}}) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "metadata/image/broker_state.h"
+#include "metadata/image/features.h"
 #include "tests/controller/planner/partition_text.h"
 #include "tests/controller/planner/replan.h"
 
@@ -214,6 +215,21 @@ TEST(IsrPlanner, ABrokerWithoutItsLogHandsOver) {
   EXPECT_THAT(Propose(builder, 2, {LogLost(builder)}), ElementsAre(kDone));
   EXPECT_THAT(Propose(builder, 3, {LogLost(builder)}), ElementsAre(kDone));
   EXPECT_EQ(builder.image().version(), version) << "2 is the last one";
+}
+
+// The broker empties its log when it sees a later epoch than the accepted one.
+TEST(IsrPlanner, AnotherChangeDoesNotCountAsTheReportOfALostLog) {
+  ImageBuilder builder(image::kLogComparisonLevel);
+  builder.Broker(1).Broker(2).Broker(3).Topic("t", {{1, 2, 3}});
+  const PartitionProposal late = LogLost(builder);
+  ASSERT_THAT(Propose(builder, 1, {InSync(builder, {1, 2})}),
+              ElementsAre(kDone));
+  EXPECT_THAT(Propose(builder, 3, {late}),
+              ElementsAre(v1::ERROR_CODE_VERSION_MISMATCH));
+  const PartitionProposal joins = InSync(builder, {1, 2, 3});
+  EXPECT_THAT(Propose(builder, 3, {LogLost(builder)}), ElementsAre(kDone));
+  EXPECT_THAT(Propose(builder, 1, {joins}),
+              ElementsAre(v1::ERROR_CODE_VERSION_MISMATCH));
 }
 
 TEST(IsrPlanner, FollowersThatCannotReachTheirLeaderReplaceIt) {
