@@ -107,7 +107,7 @@ void FollowerRole::Compare() {
                        range.begin < log->facts().log_end
                            ? owner->ReadIntact(range)
                            : owner->ReadSetAside(range, attempt));
-      copy->set_end(read.offsets.end.value());
+      copy->set_complete_end(read.offsets.end.value());
       copy->set_encoded(std::move(read.batches));
       return absl::OkStatus();
     });

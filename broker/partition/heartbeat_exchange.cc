@@ -56,7 +56,8 @@ void DescribeTrouble(const ReplicaRepair::Trouble& trouble,
   }
   finding->set_hint(absl::StrCat(
       state.replicas.size() > 1
-          ? "start the other replicas; if none has these records, "
+          ? "start the other replicas, and free their disks if these are full; "
+            "if none has these records, "
           : "",
       "restore the damaged file from a backup and restart this node, or give "
       "up only the damaged records: ",

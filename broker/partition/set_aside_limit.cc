@@ -45,10 +45,10 @@ absl::StatusOr<bool> SetAsideLimit::Limit(const image::ClusterImage& image,
   const bool lacks_space = space.free_bytes < space.total_bytes / 5;
   const std::set<TopicPartition> needed =
       NeededEntries(image, self, lacks_space);
-  ASSIGN_OR_RETURN(const bool stayed,
-                   directory_->LimitSetAside(
-                       std::min(bytes_max, space.total_bytes / 10), needed));
-  if (stayed && lacks_space) {
+  const int64_t limit = std::min(bytes_max, space.total_bytes / 10);
+  ASSIGN_OR_RETURN(const int64_t needed_bytes,
+                   directory_->LimitSetAside(limit, needed));
+  if (lacks_space && needed_bytes > limit) {
     RETURN_IF_ERROR(directory_->ShortenSetAside([&](const TopicPartition& key) {
       // After a loss, the new log may have empty batches in place of records.
       return needed.contains(key) && !IsUnsettled(*image.FindPartition(key))
@@ -56,7 +56,7 @@ absl::StatusOr<bool> SetAsideLimit::Limit(const image::ClusterImage& image,
                  : nullptr;
     }));
   }
-  return stayed;
+  return needed_bytes > 0;
 }
 
 void SetAsideLimit::Apply(const image::ClusterImage& image, BrokerId self) {

@@ -6,7 +6,7 @@
 //
 // If less than a fifth of the disk is free, the new log needs the space. The
 // old one then goes earlier if two other replicas are in sync. Otherwise it
-// loses only the segments that the new log has copied.
+// loses only the segments that the new log has passed.
 //
 // It reads the folder only after the folder has grown, the limit has changed or
 // entries had to stay. Thread-safe.

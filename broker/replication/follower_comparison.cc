@@ -110,8 +110,9 @@ void ExchangeCopies(const std::shared_ptr<Partition>& partition,
     partition->loop()->PostAlways([partition, start] {
       if (!partition->Serve(LeaderEpoch(start.leader_epoch())).ok()) return;
       const internal::v1::WantedBatches& copy = start.copy();
+      const Offset end(std::max(copy.begin(), copy.complete_end()));
       partition->damage().repair()->OnCopy(
-          {{Offset(copy.begin()), Offset(copy.end())}, copy.encoded()});
+          {{Offset(copy.begin()), end}, copy.encoded()});
     });
   }
   const std::optional<OffsetRange> wanted =

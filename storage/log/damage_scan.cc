@@ -40,9 +40,13 @@ bool AreIntactBatches(const Segment& segment, int64_t begin, int64_t end,
 }  // namespace
 
 std::optional<Offset> ClaimedBegin(const DamagedSpan& span) {
-  const absl::StatusOr<record::BatchHeader> header =
-      span.segment->HeaderAt(span.position);
-  if (!header.ok() || header->base_offset <= span.offsets.begin ||
+  // The other fields of the header may be invalid.
+  std::string bytes(record::kBatchHeaderBytes, '\0');
+  bytes.resize(span.segment->file()
+                   ->ReadAt(span.position, bytes.size(), bytes.data())
+                   .value_or(0));
+  const auto header = record::BatchHeader::Parse(bytes);
+  if (!header.has_value() || header->base_offset <= span.offsets.begin ||
       header->base_offset >= span.offsets.end) {
     return std::nullopt;
   }

@@ -143,7 +143,7 @@ class DiskLogDirectory final : public LogDirectory {
   absl::StatusOr<BatchCopy> ReadSetAside(const TopicPartition& partition,
                                          OffsetRange range,
                                          size_t attempt) override;
-  absl::StatusOr<bool> LimitSetAside(
+  absl::StatusOr<int64_t> LimitSetAside(
       int64_t bytes_max, const std::set<TopicPartition>& needed) override {
     absl::MutexLock lock(&set_aside_mutex_);
     return log::LimitSetAside(options_.files, PathOf(kSetAsideName), bytes_max,

@@ -126,7 +126,7 @@ class LogDirectory {
   // entries that have some take turns by `attempt`.
   virtual absl::StatusOr<BatchCopy> ReadSetAside(
       const TopicPartition& partition, OffsetRange range, size_t attempt) = 0;
-  virtual absl::StatusOr<bool> LimitSetAside(
+  virtual absl::StatusOr<int64_t> LimitSetAside(
       int64_t bytes_max, const std::set<TopicPartition>& needed) = 0;
   // Returns the open log of a partition, or null.
   using FindLog = std::function<std::shared_ptr<const PartitionLog>(

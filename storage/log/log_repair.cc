@@ -29,24 +29,33 @@ absl::Status CopyDoesNotFit(const DamagedSpan& span) {
                    "use the copy of another replica");
 }
 
-// Returns those of `batches` whose first bytes, with offset, length and
-// checksum, are still stored one after another at the beginning of `span`.
+// Whether `stored` is a damaged form of `batch`: it has its first bytes, with
+// offset, length and checksum, or its offset and all that the checksum covers.
+bool IsDamagedFormOf(std::string_view stored, std::string_view batch) {
+  constexpr size_t kOffsetBytes = 8;
+  constexpr size_t kBody = record::kCrcBegin;
+  return stored.starts_with(batch.substr(0, kBody)) ||
+         (stored.starts_with(batch.substr(0, kOffsetBytes)) &&
+          stored.ends_with(batch.substr(kBody)));
+}
+
+// Returns those of `batches` that are still recognised one after another at the
+// beginning of `span`.
 absl::StatusOr<std::string> SameBatches(const DamagedSpan& span,
                                         std::string_view batches) {
-  constexpr size_t kComparedBytes = 21;
   std::string same;
   record::BatchReader reader(batches);
   while (std::ssize(same) < span.size) {
     ASSIGN_OR_RETURN(const std::optional<record::BatchView> batch,
                      reader.Next());
     if (!batch.has_value()) break;
-    std::string stored(kComparedBytes, '\0');
+    std::string stored(batch->bytes.size(), '\0');
     const absl::StatusOr<size_t> got = span.segment->file()->ReadAt(
         span.position + std::ssize(same), stored.size(), stored.data());
     // The file is gone.
     if (CodeOf(got.status()) == ErrorCode::kCorruptRecord) break;
     RETURN_IF_ERROR(got.status());
-    if (batch->bytes.starts_with(stored)) same.append(batch->bytes);
+    if (IsDamagedFormOf(stored, batch->bytes)) same.append(batch->bytes);
   }
   return same;
 }

@@ -226,19 +226,19 @@ absl::Status RemoveCopiedSegments(env::FileSystem* files,
   const PartitionLog::Facts facts = log.facts();
   ASSIGN_OR_RETURN(const LogFiles listing, ListLogFiles(files, entry));
   const std::vector<Offset>& bases = listing.segments;
-  for (size_t i = 1; i < bases.size() && bases[i] < facts.durable_end; ++i) {
-    if (bases[i - 1] < facts.log_start) continue;
-    // Logs with one epoch at an offset also have the same earlier records.
+  // Logs with one epoch at an offset also have the same earlier records.
+  const auto is_copied_below = [&](Offset end) {
     const absl::StatusOr<record::BatchHeader> next =
-        HeaderInEntry(files, entry, bases, bases[i]);
-    if (!next.ok() || next->base_offset >= facts.durable_end ||
-        log.EpochAt(next->base_offset) != next->leader_epoch) {
-      continue;
-    }
+        HeaderInEntry(files, entry, bases, end);
+    return next.ok() && next->base_offset < facts.durable_end &&
+           log.EpochAt(next->base_offset) == next->leader_epoch;
+  };
+  for (size_t i = 1; i < bases.size() && bases[i] <= facts.durable_end; ++i) {
+    if (bases[i] > facts.log_start && !is_copied_below(bases[i])) continue;
     RETURN_IF_ERROR(RemoveSegmentFiles(files, entry, bases[i - 1]));
-    LOG(INFO) << "The offsets [" << bases[i - 1] << ", " << bases[i]
-              << ") are deleted from " << entry << ", because the disk is "
-              << "nearly full and the new log has them";
+    LOG(WARNING) << "The offsets [" << bases[i - 1] << ", " << bases[i]
+                 << ") are deleted from " << entry << ", because the disk is "
+                 << "nearly full and the new log has passed them";
   }
   return absl::OkStatus();
 }
@@ -274,13 +274,15 @@ std::optional<TopicPartition> PartitionOfEntry(std::string_view name) {
   return TopicPartition::Parse(name.substr(0, dot));
 }
 
-absl::StatusOr<bool> LimitSetAside(env::FileSystem* files,
-                                   const std::string& folder, int64_t bytes_max,
-                                   const std::set<TopicPartition>& needed) {
-  if (!files->IsDirectory(folder)) return false;
+absl::StatusOr<int64_t> LimitSetAside(env::FileSystem* files,
+                                      const std::string& folder,
+                                      int64_t bytes_max,
+                                      const std::set<TopicPartition>& needed) {
+  if (!files->IsDirectory(folder)) return 0;
   ASSIGN_OR_RETURN(const std::vector<std::string> names, files->List(folder));
   std::vector<SetAsideEntry> entries;
   int64_t bytes = 0;
+  int64_t needed_bytes = 0;
   for (const std::string& name : names) {
     const std::string path = JoinPath(folder, name);
     // An operator has renamed or copied an entry that has another name.
@@ -290,8 +292,7 @@ absl::StatusOr<bool> LimitSetAside(env::FileSystem* files,
       continue;
     ASSIGN_OR_RETURN(entries.emplace_back(), ExamineEntry(files, path));
     entries.back().needed = needed.contains(*partition);
-    if (entries.back().needed) entries.back().bytes = 0;
-    bytes += entries.back().bytes;
+    (entries.back().needed ? needed_bytes : bytes) += entries.back().bytes;
   }
   std::sort(entries.begin(), entries.end(), [](const auto& a, const auto& b) {
     return std::tie(a.needed, a.created_ms, a.path) <
@@ -311,7 +312,7 @@ absl::StatusOr<bool> LimitSetAside(env::FileSystem* files,
     bytes -= entry.bytes;
     --count;
   }
-  return !entries.empty() && entries.back().needed;
+  return needed_bytes;
 }
 
 }  // namespace barnabas::log

@@ -48,8 +48,8 @@ absl::StatusOr<BatchCopy> ReadEntry(env::FileSystem* files,
                                     const std::string& entry,
                                     OffsetRange range);
 
-// Deletes the segments of `entry` whose records `log` has durably. What
-// ContinueFrom needs for this log remains.
+// Deletes the segments of `entry` whose records `log` has durably, or that lie
+// below its start. What ContinueFrom needs for this log remains.
 absl::Status RemoveCopiedSegments(env::FileSystem* files,
                                   const std::string& entry,
                                   const PartitionLog& log);
@@ -57,10 +57,11 @@ absl::Status RemoveCopiedSegments(env::FileSystem* files,
 // Deletes the oldest entries of `folder` that have a cause, until those that
 // remain have at most `bytes_max` and are at most kSetAsideEntriesMax. The
 // entries of the `needed` partitions stay, and their bytes do not count.
-// Returns whether there is such an entry.
-absl::StatusOr<bool> LimitSetAside(env::FileSystem* files,
-                                   const std::string& folder, int64_t bytes_max,
-                                   const std::set<TopicPartition>& needed);
+// Returns these bytes.
+absl::StatusOr<int64_t> LimitSetAside(env::FileSystem* files,
+                                      const std::string& folder,
+                                      int64_t bytes_max,
+                                      const std::set<TopicPartition>& needed);
 
 // Returns the partition of the entry with this name.
 std::optional<TopicPartition> PartitionOfEntry(std::string_view name);

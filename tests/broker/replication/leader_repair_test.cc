@@ -235,15 +235,23 @@ TEST_F(GapRepairTest, TheLeaderGetsItsBatchFromBehindALongGap) {
   EXPECT_TRUE(cluster_.BytesOf(1) == intact_);
 }
 
+TEST_F(GapRepairTest, TheLeaderRecognisesItsBatchDespiteADamagedHeader) {
+  Fill(/*superseded=*/15, /*value_bytes=*/100'000);
+  DamageAndRepair(kMagicByte, "last");
+  ASSERT_EQ(cluster_.state().isr.size(), 2u);
+  EXPECT_TRUE(cluster_.BytesOf(1) == intact_);
+}
+
 TEST_F(GapRepairTest, ASupersededBatchOfTheSameSizeDoesNotHideALoss) {
   Fill(/*superseded=*/1, /*value_bytes=*/100);
   DamageAndRepair(kRecordByte, "needed");
   EXPECT_FALSE(IsLeaderIntact());
 }
 
-TEST_F(GapRepairTest, ASupersededBatchDoesNotReplaceOneWithoutAHeader) {
+TEST_F(GapRepairTest, ASupersededBatchDoesNotReplaceOneWithoutAnOffset) {
   Fill(/*superseded=*/1, /*value_bytes=*/100);
-  DamageAndRepair(kMagicByte, "needed");
+  // The first byte of the base offset.
+  DamageAndRepair(0, "needed");
   EXPECT_FALSE(IsLeaderIntact());
 }
 

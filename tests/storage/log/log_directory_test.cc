@@ -372,7 +372,7 @@ TEST_F(LogDirectoryTest, OnlyEntriesWithACauseAreDeletedFromSetAside) {
 
   EXPECT_THAT(
       directory->LimitSetAside(std::ssize(batch) + 100, {Partition(1, 1)}),
-      support::IsOkAndHolds(true));
+      support::IsOkAndHolds(testing::Gt(2 * std::ssize(batch))));
   EXPECT_TRUE(files_.Exists(paths[1])) << "its successor is not complete";
   ASSERT_OK(directory->LimitSetAside(std::ssize(batch) + 100, {}));
   EXPECT_FALSE(files_.Exists(paths[1]));
@@ -385,10 +385,10 @@ TEST_F(LogDirectoryTest, OnlyEntriesWithACauseAreDeletedFromSetAside) {
 TEST_F(LogDirectoryTest, ARetiredLogLosesOnlyWhatItsSuccessorHas) {
   ASSERT_OK_AND_ASSIGN(const auto directory, Open());
   const TopicPartition key = Partition(1, 0);
-  // Each segment has one batch of 100 records.
-  LogConfig config;
-  config.segment_bytes = 1;
   const std::string batch = support::SimpleBatch(100, clock_.WallMs());
+  // Each segment has one batch.
+  LogConfig config;
+  config.segment_bytes = std::ssize(batch) + 1;
   std::shared_ptr<PartitionLog> log =
       directory->OpenLog(key, "t", config).value();
   for (int n = 0; n < 6; ++n) ASSERT_OK(AppendTo(log.get(), batch));
@@ -408,6 +408,8 @@ TEST_F(LogDirectoryTest, ARetiredLogLosesOnlyWhatItsSuccessorHas) {
     ASSERT_OK(AppendTo(log.get(), batch, /*epoch=*/1));
   ASSERT_OK(Flush(log.get()));
   EXPECT_EQ(segments_left(), 4u) << "these records differ";
+  ASSERT_OK(log->AdvanceStart(Offset(450)));
+  EXPECT_EQ(segments_left(), 2u) << "the partition begins later";
 }
 
 TEST_F(LogDirectoryTest, ARenamedEntryStaysInSetAside) {
