@@ -113,6 +113,7 @@ bool ReplicaRepair::Continue(const TopicPartition& key, Replica& replica) {
   }
   if (replica.told != state->partition_epoch) {
     replica.told = state->partition_epoch;
+    replica.first_told = replica.first_told.value_or(state->partition_epoch);
     Tell(key, *state);
   }
   return false;
@@ -131,21 +132,23 @@ void ReplicaRepair::Tell(const TopicPartition& key,
       [this, key, self = lifetime_.Watch(), control = deps_.control,
        epoch = state.partition_epoch](const absl::Status& result, bool) {
         const bool accepted = result.ok();
-        control->After(accepted ? absl::ZeroDuration() : kRefusedPause,
-                       [this, key, self, epoch, accepted] {
-                         if (!self.alive()) return;
-                         const auto found = replicas_.find(key);
-                         if (found == replicas_.end()) return;
-                         if (accepted) {
-                           found->second.accepted =
-                               found->second.accepted.value_or(epoch);
-                         } else {
-                           found->second.told.reset();
-                         }
-                         if (Continue(key, found->second))
-                           replicas_.erase(found);
-                         Publish();
-                       });
+        control->After(
+            accepted ? absl::ZeroDuration() : kRefusedPause,
+            [this, key, self, epoch, accepted] {
+              if (!self.alive()) return;
+              const auto found = replicas_.find(key);
+              if (found == replicas_.end() ||
+                  found->second.first_told.value_or(epoch.Next()) > epoch) {
+                return;
+              }
+              if (accepted) {
+                found->second.accepted = found->second.accepted.value_or(epoch);
+              } else {
+                found->second.told.reset();
+              }
+              if (Continue(key, found->second)) replicas_.erase(found);
+              Publish();
+            });
       });
 }
 

@@ -75,6 +75,8 @@ class ReplicaRepair {
   struct Replica : Trouble {
     // The epochs with which the controller was told.
     std::optional<PartitionEpoch> told;
+    // Answers for earlier epochs concern an earlier log.
+    std::optional<PartitionEpoch> first_told = std::nullopt;
     // The epoch for which it has accepted that.
     std::optional<PartitionEpoch> accepted = std::nullopt;
   };
