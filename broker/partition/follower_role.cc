@@ -115,7 +115,8 @@ void FollowerRole::Compare() {
   stream_->Compare({.begin = facts.log_start,
                     .log_end = facts.log_end,
                     .last_epoch = facts.last_epoch,
-                    .tombstone_floor = facts.tombstone_floor},
+                    .tombstone_floor = facts.tombstone_floor,
+                    .partition_epoch = owner_->partition_epoch()},
                    std::exchange(copy_, nullptr));
 }
 

@@ -78,6 +78,7 @@ class FollowerRole final : private CopyEvents {
     virtual std::shared_ptr<void> Share() = 0;
     virtual void PublishFollowed(Offset high_watermark) = 0;
     virtual const replica::RecordedCauses& causes() const = 0;
+    virtual PartitionEpoch partition_epoch() const = 0;
     // Whether the replica must not yet join the in-sync replicas, because it
     // lacks older records.
     virtual bool AwaitsBackfill() const = 0;

@@ -73,7 +73,7 @@ struct Leadership {
 
   // The fields below are set if brokers copy records to each other.
   bool replicated = false;
-  // If this broker leads.
+  // Followers have only the partition epoch.
   replica::Members members;
   // "host:port" of the leader's peer listener. Empty if there is no leader.
   std::string copy_from;
@@ -384,6 +384,9 @@ class Partition : public std::enable_shared_from_this<Partition>,
     deps_.on_unusable({.key = key_, .why = why, .outdated = true});
   }
   bool IsDamaged() const override { return damage_.IsDamaged(); }
+  PartitionEpoch partition_epoch() const override {
+    return now_->leadership.members.partition_epoch;
+  }
   bool IsInSyncHere() const override { return now_->leadership.in_sync_here; }
   bool TakeAwaited() override { return readers_.TakeAwaited(); }
   absl::StatusOr<log::BatchCopy> ReadIntact(OffsetRange range) const override;

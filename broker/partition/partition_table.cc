@@ -706,12 +706,12 @@ Leadership PartitionTable::LeadershipOf(const image::ClusterImage& image,
                        .loss_epoch = state.loss.epoch,
                        .compared_epoch = state.compared_epoch,
                        .below_minimum = leadership.in_sync < leadership.needed};
+  leadership.members.partition_epoch = state.partition_epoch;
   if (leadership.leading) {
     if (leadership.causes.available)
       leadership.members.trimmed = state.log_start;
     leadership.members.isr = state.isr;
     leadership.members.eligible = state.elr;
-    leadership.members.partition_epoch = state.partition_epoch;
     leadership.members.needed = leadership.needed;
     for (const BrokerId id : state.replicas) {
       const image::BrokerState* broker = image.FindBroker(id);

@@ -158,6 +158,16 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
   LeaderEpoch epoch(start.leader_epoch());
   absl::StatusOr<Partition::Positions> now = partition->Serve(epoch);
   RETURN_IF_ERROR(now.status());
+  // Its replica may have moved away and back. It would join with a log that it
+  // deletes when it learns of the first move.
+  if (start.has_partition_epoch() &&
+      PartitionEpoch(start.partition_epoch()) < now->partition_epoch &&
+      !partition->IsInSync(follower_->broker)) {
+    return MakeError(
+        ErrorCode::kVersionMismatch,
+        "the follower has not applied the last change of the partition",
+        "compare again");
+  }
   ASSIGN_OR_RETURN(const std::optional<Agreement> agreed,
                    CompareFollower(*partition, *now, start, answer));
   if (!agreed.has_value()) return absl::OkStatus();

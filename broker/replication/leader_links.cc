@@ -349,6 +349,7 @@ void LeaderLinks::Link::Compare(uint32_t id, const CopySource& source,
   start->set_last_epoch(log.last_epoch.value());
   start->set_log_end(log.log_end.value());
   start->set_tombstone_floor(log.tombstone_floor.value());
+  start->set_partition_epoch(log.partition_epoch.value());
   // A frame has room for one large batch. The leader asks again for the others.
   if (copy != nullptr && adds_.ByteSizeLong() < kCopyAfterBytesMax)
     *start->mutable_copy() = *copy;

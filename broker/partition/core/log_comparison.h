@@ -24,6 +24,8 @@ struct LogSummary {
   LeaderEpoch last_epoch = kNoLeaderEpoch;
   // See log::PartitionLog::Facts.
   Offset tombstone_floor;
+  // The newest state of the partition that a follower has applied to this log.
+  PartitionEpoch partition_epoch{0};
 };
 
 struct LogComparison {

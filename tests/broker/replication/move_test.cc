@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <vector>
 
 #include "tests/broker/replication/copying_cluster.h"
 #include "tests/support/matchers.h"
@@ -72,6 +73,34 @@ TEST_F(MoveTest, AFullDiskIsFreedWithoutPauses) {
   cluster_.SetDiskFull(3, true);
   RemoveThird();
   EXPECT_TRUE(cluster_.FilesOf(3)->List("d/deleted")->empty());
+}
+
+TEST(ReturningReplicaTest, ItDoesNotJoinWithTheLogThatItHasYetToDelete) {
+  CopyingCluster cluster(1, 2, {}, image::kBalanceLevel);
+  cluster.Produce(1, 1);
+  cluster.RunFor(absl::Seconds(1));
+  // Only the leader learns of both moves.
+  std::vector<image::ClusterImage> images;
+  for (const bool returns : {false, true}) {
+    cluster.builder().Add([&](internal::v1::ClusterRecord& record) {
+      auto& change = *record.mutable_partition_change();
+      change.set_topic_id(cluster.key().topic.ToString());
+      change.set_has_isr(true);
+      change.add_isr(1);
+      change.set_has_replicas(true);
+      change.add_replicas(1);
+      if (returns) change.add_replicas(2);
+    });
+    cluster.TableOf(1).Apply(images.emplace_back(cluster.image()), [] {});
+    cluster.RunFor(absl::Seconds(2));
+  }
+  ASSERT_EQ(cluster.state().isr.size(), 1u);
+  for (const image::ClusterImage& image : images) {
+    cluster.TableOf(2).Apply(image, [] {});
+    cluster.RunFor(absl::Seconds(2));
+  }
+  ASSERT_EQ(cluster.state().isr.size(), 2u);
+  EXPECT_EQ(cluster.BytesOf(2), cluster.BytesOf(1));
 }
 
 TEST(ReturningReplicaTest, ItsEmptyLogDoesNotCountAsShortened) {
