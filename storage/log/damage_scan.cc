@@ -39,12 +39,15 @@ bool AreIntactBatches(const Segment& segment, int64_t begin, int64_t end,
 
 }  // namespace
 
-std::optional<Offset> ClaimedBegin(const DamagedSpan& span) {
+absl::StatusOr<std::optional<Offset>> ClaimedBegin(const DamagedSpan& span) {
   // The other fields of the header may be invalid.
   std::string bytes(record::kBatchHeaderBytes, '\0');
-  bytes.resize(span.segment->file()
-                   ->ReadAt(span.position, bytes.size(), bytes.data())
-                   .value_or(0));
+  const absl::StatusOr<size_t> got =
+      span.segment->file()->ReadAt(span.position, bytes.size(), bytes.data());
+  // The file is gone.
+  if (CodeOf(got.status()) == ErrorCode::kCorruptRecord) return std::nullopt;
+  RETURN_IF_ERROR(got.status());
+  bytes.resize(*got);
   const auto header = record::BatchHeader::Parse(bytes);
   if (!header.has_value() || header->base_offset <= span.offsets.begin ||
       header->base_offset >= span.offsets.end) {
@@ -102,7 +105,7 @@ absl::Status DamageScan::Run() {
                       .size = end.position - part.begin.position,
                       .epoch_before = epoch_,
                       .timestamp_before_ms = timestamp_ms_});
-    spans_.back().claimed_begin = ClaimedBegin(spans_.back());
+    ASSIGN_OR_RETURN(spans_.back().claimed_begin, ClaimedBegin(spans_.back()));
     part.begin = end;
   }
   if (part.begin.offset >= part.end.offset) unread_.pop_front();

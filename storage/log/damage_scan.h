@@ -23,7 +23,7 @@
 namespace barnabas::log {
 
 // Reads DamagedSpan::claimed_begin from the segment.
-std::optional<Offset> ClaimedBegin(const DamagedSpan& span);
+absl::StatusOr<std::optional<Offset>> ClaimedBegin(const DamagedSpan& span);
 
 class DamageScan {
  public:

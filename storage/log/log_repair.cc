@@ -126,7 +126,7 @@ absl::StatusOr<DamagedSpan> SegmentedLog::RestoreBatches(
       file.WriteAt(span.position, {batches.substr(0, span.size - rest.size)}));
   const absl::Status synced = file.Sync();
   if (!synced.ok()) return Fail(synced);
-  rest.claimed_begin = ClaimedBegin(rest);
+  ASSIGN_OR_RETURN(rest.claimed_begin, ClaimedBegin(rest));
   return rest;
 }
 

@@ -133,6 +133,19 @@ TEST_F(CompactedRepairTest, ALogTakesNoBatchWithADamagedOffsetOrEpoch) {
   }
 }
 
+TEST_F(CompactedRepairTest, AFailedReadIsNotTakenForAHeaderWithoutAnOffset) {
+  const std::unique_ptr<PartitionLog> log = Open("log");
+  Copy(*log, plain_);
+  ASSERT_OK(Flush(log.get()));
+  files_.FlipBits("log/" + FileName(Offset(0), kLogSuffix),
+                  std::ssize(plain_) - 1, 1);
+  const std::unique_ptr<DamageScan> scan = log->cleaning().StartDamageScan();
+  while (!scan->over()) ASSERT_OK(scan->Run());
+  files_.plan()->Fail({.action = support::FileAction::kRead});
+  EXPECT_THAT(ClaimedBegin(scan->spans().at(0)),
+              support::HasErrorCode(ErrorCode::kStorageError));
+}
+
 TEST_F(CompactedRepairTest, CompactionRemovesADeletedKeyThatACopyBringsBack) {
   const std::unique_ptr<PartitionLog> log = Open("log");
   const int64_t now = clock_.WallMs();
