@@ -137,10 +137,8 @@ void ReplicaRepair::Tell(const TopicPartition& key,
             [this, key, self, epoch, accepted] {
               if (!self.alive()) return;
               const auto found = replicas_.find(key);
-              if (found == replicas_.end() ||
-                  found->second.first_told.value_or(epoch.Next()) > epoch) {
+              if (found == replicas_.end() || !found->second.Awaits(epoch))
                 return;
-              }
               if (accepted) {
                 found->second.accepted = found->second.accepted.value_or(epoch);
               } else {

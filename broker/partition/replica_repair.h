@@ -75,10 +75,14 @@ class ReplicaRepair {
   struct Replica : Trouble {
     // The epochs with which the controller was told.
     std::optional<PartitionEpoch> told;
-    // Answers for earlier epochs concern an earlier log.
     std::optional<PartitionEpoch> first_told = std::nullopt;
     // The epoch for which it has accepted that.
     std::optional<PartitionEpoch> accepted = std::nullopt;
+
+    // Whether the answer for `epoch` concerns this log, and no earlier one.
+    bool Awaits(PartitionEpoch epoch) const {
+      return first_told.has_value() && *first_told <= epoch;
+    }
   };
 
   // Takes the next step. Returns whether the replica is done.
