@@ -27,6 +27,7 @@ void FollowerRole::Follow(std::shared_ptr<log::PartitionLog> log,
   high_watermark_ = high_watermark;
   retries_ = 0;
   blocked_at_ = searched_at_ = std::nullopt;
+  copies_read_.clear();
   Connect();
 }
 
@@ -101,7 +102,8 @@ void FollowerRole::Compare() {
   if (blocked_at_ == facts.log_end && wanted_ != nullptr) {
     copy_ = std::exchange(wanted_, nullptr);
     return ChangeLog([owner = owner_, copy = copy_,
-                      attempt = copies_read_++](log::PartitionLog* log) {
+                      attempt = copies_read_[Offset(copy_->begin())]++](
+                         log::PartitionLog* log) {
       const OffsetRange range{Offset(copy->begin()), Offset(copy->end())};
       ASSIGN_OR_RETURN(log::BatchCopy read,
                        range.begin < log->facts().log_end

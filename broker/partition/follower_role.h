@@ -38,6 +38,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -221,7 +222,8 @@ class FollowerRole final : private CopyEvents {
   // The batches that the leader has asked for, before and after they are read.
   std::shared_ptr<internal::v1::WantedBatches> wanted_;
   std::shared_ptr<internal::v1::WantedBatches> copy_;
-  size_t copies_read_ = 0;
+  // How often each range was read, by its begin. The old logs take turns.
+  std::map<Offset, size_t> copies_read_;
   // The last error that was logged.
   absl::Status logged_;
   // Batches that arrived before the answer of the leader, or while the log was

@@ -22,10 +22,12 @@ namespace {
 constexpr int32_t kOfflineTopicsMax = 100;
 constexpr size_t kTroublesMax = 20;
 
-// Sets all fields except the subject. `name` is "topic:partition".
+// Sets all fields except the subject. `name` is "topic:partition". For
+// `awaited`, see LeaderRepair::Awaited.
 void DescribeTrouble(const ReplicaRepair::Trouble& trouble,
                      const std::string& name, const image::ClusterImage& image,
-                     BrokerId self, internal::v1::BrokerFinding* finding) {
+                     BrokerId self, const std::vector<BrokerId>& awaited,
+                     internal::v1::BrokerFinding* finding) {
   const UnusableLog& log = trouble.log;
   const image::PartitionState& state = *image.FindPartition(log.key);
   const bool affects_clients = state.leader == self || !state.HasLeader();
@@ -52,6 +54,16 @@ void DescribeTrouble(const ReplicaRepair::Trouble& trouble,
   }
   if (state.isr.size() > 1) {
     finding->set_hint("wait until another replica leads, and check the disk");
+    return;
+  }
+  if (!awaited.empty()) {
+    finding->set_hint(absl::StrCat(
+        "the damaged records are not given up before broker ",
+        awaited.front().value(),
+        " has looked for them; if this lasts, check that its disk works and "
+        "has "
+        "free space and that it reaches this broker, or stop it to go on "
+        "without its copy"));
     return;
   }
   finding->set_hint(absl::StrCat(
@@ -129,7 +141,11 @@ void HeartbeatExchange::AddTroubles(internal::v1::BrokerFaults& faults) {
       absl::StrAppend(&name, " (and ", troubles.size() - kTroublesMax,
                       " more in its log)");
     }
+    const std::shared_ptr<Partition> partition = deps_.table->Find(key);
     DescribeTrouble(troubles[i], name, image, deps_.self,
+                    partition == nullptr
+                        ? std::vector<BrokerId>()
+                        : partition->damage().repair()->Awaited(),
                     faults.add_findings());
   }
 }

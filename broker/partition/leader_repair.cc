@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "broker/partition/partition.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -14,11 +16,15 @@ namespace {
 
 constexpr absl::Duration kRepairPause = absl::Milliseconds(50);
 
-}  // namespace
-
-absl::Duration LeaderRepair::Now() const {
-  return partition_->loop()->clock().Monotonic();
+absl::Status DamageIn(OffsetRange offsets) {
+  return WithOffsetRange(
+      MakeError(ErrorCode::kCorruptRecord,
+                absl::StrCat("the offsets [", offsets.begin.value(), ", ",
+                             offsets.end.value(), ") cannot be read")),
+      offsets);
 }
+
+}  // namespace
 
 void LeaderRepair::OnEpoch(bool gives_up) {
   ++attempts_;
@@ -77,7 +83,14 @@ void LeaderRepair::Continue() {
       return Finish();
   }
   if (!attempt_.gives_up) return;
-  if (AwaitsFollowers()) return ContinueLater();
+  if (AwaitsFollowers()) {
+    // A log that was opened with its damage has no report yet.
+    if (!partition_->damage().IsDamaged()) {
+      partition_->damage().ReportUnusable(
+          DamageIn(attempt_.spans.front().offsets), /*damaged=*/true);
+    }
+    return ContinueLater();
+  }
   if (!attempt_.restored) return BeginRemoval();
   // The restored batches may belong to transactions.
   attempt_.scan = nullptr;
@@ -86,24 +99,21 @@ void LeaderRepair::Continue() {
 
 bool LeaderRepair::AwaitsFollowers() {
   const replica::LeaderState& state = partition_->leader()->state();
-  if (state.members().live.size() <= 1) return false;
-  std::optional<int64_t> copied;
+  absl::MutexLock lock(&mutex_);
+  awaited_.clear();
   for (const replica::Member& member : state.members().live) {
-    const auto ends = state.PositionOf(member.broker).ends;
-    if (ends.has_value() && !attempt_.spans.empty() &&
-        ends->written < attempt_.spans.front().offsets.begin) {
-      copied = copied.value_or(0) + ends->written.value();
+    // A follower that is past the damage never answers. It catches up and takes
+    // over, which ends the epoch.
+    const auto may_have = [&](OffsetRange range) {
+      const auto found = attempt_.misfits.find({member.broker, range.begin});
+      return found == attempt_.misfits.end() || found->second < kMisfitsMax;
+    };
+    if (member.broker != state.self() &&
+        std::any_of(wanted_.begin(), wanted_.end(), may_have)) {
+      awaited_.push_back(member.broker);
     }
   }
-  if (copied.has_value()) {
-    if (std::exchange(attempt_.copied, copied) != copied)
-      attempt_.copied_at = Now();
-    if (Now() < attempt_.copied_at + kCopyWait) attempt_.progressed_at = Now();
-  }
-  absl::MutexLock lock(&mutex_);
-  const absl::Duration rotation =
-      std::min(absl::Seconds(wanted_.size()), kRotationWaitMax);
-  return Now() < attempt_.progressed_at + kFollowerWait + rotation;
+  return !awaited_.empty();
 }
 
 void LeaderRepair::Scan(const std::shared_ptr<log::DamageScan>& scan) {
@@ -115,29 +125,34 @@ void LeaderRepair::Scan(const std::shared_ptr<log::DamageScan>& scan) {
                 attempt_.scan = scan;
                 attempt_.spans = scan->spans();
                 attempt_.restored = false;
-                attempt_.progressed_at = Now();
                 Continue();
               });
 }
 
-void LeaderRepair::OnCopy(const log::BatchCopy& copy) {
+void LeaderRepair::OnCopy(BrokerId follower, Offset log_end,
+                          const log::BatchCopy& copy) {
   const Offset begin = copy.offsets.begin;
   const auto span = std::find_if(
       attempt_.spans.begin(), attempt_.spans.end(),
       [begin](const auto& each) { return each.offsets.Contains(begin); });
   if (attempt_.scan == nullptr || span == attempt_.spans.end()) return;
+  attempt_.follower_end = std::max(attempt_.follower_end, log_end);
+  if (copy.batches.empty()) {
+    attempt_.misfits[{follower, begin}] = kMisfitsMax;
+    return;
+  }
   const absl::Status restored = partition_->RunOnLog(
       [&](const PartitionSettings&, Offset, log::PartitionLog* log) {
         ASSIGN_OR_RETURN(*span, log->cleaning().RestoreBatches(*span, copy));
         return absl::OkStatus();
       });
   // In these cases, the follower sends the batches again.
-  if (CodeOf(restored) == ErrorCode::kDiskFull) return;
-  if (CodeOf(restored) == ErrorCode::kOverloaded) {
-    attempt_.progressed_at = Now();
+  if (CodeOf(restored) == ErrorCode::kDiskFull ||
+      CodeOf(restored) == ErrorCode::kOverloaded) {
     return;
   }
   if (CodeOf(restored) == ErrorCode::kInvalidRecord) {
+    ++attempt_.misfits[{follower, begin}];
     // The follower is asked from that offset next.
     if (span->claimed_begin > begin) return;
     LOG_IF(WARNING, !std::exchange(attempt_.refused, true))
@@ -153,7 +168,6 @@ void LeaderRepair::OnCopy(const log::BatchCopy& copy) {
                << begin << ", " << span->offsets.begin << ") from a follower";
   if (span->size == 0) attempt_.spans.erase(span);
   attempt_.restored = true;
-  attempt_.progressed_at = Now();
   PublishWanted();
   Continue();
 }
@@ -168,13 +182,6 @@ void LeaderRepair::BeginRemoval() {
       });
   if (!begun.ok()) return Fail(begun);
   if (job == nullptr) return ContinueLater();
-  const replica::LeaderState& state = partition_->leader()->state();
-  for (const replica::Member& member : state.members().live) {
-    const auto ends = state.PositionOf(member.broker).ends;
-    attempt_.follower_has_more |=
-        ends.has_value() && !attempt_.spans.empty() &&
-        attempt_.spans.front().offsets.begin < ends->written;
-  }
   attempt_.scan = nullptr;
   Remove(job);
 }
@@ -205,9 +212,10 @@ void LeaderRepair::OnRemoved() {
                  << ") has given up the damaged offsets [" << span.offsets.begin
                  << ", " << span.offsets.end << ")";
   }
-  // The log then still counts as damaged, and is copied again when that
-  // follower has caught up.
-  attempt_.ended = attempt_.follower_has_more;
+  // If a follower has some of these offsets, the log still counts as damaged,
+  // and is copied again when that follower has caught up.
+  attempt_.ended = !attempt_.spans.empty() &&
+                   attempt_.spans.front().offsets.begin < attempt_.follower_end;
   attempt_.gives_up = false;
   attempt_.spans.clear();
   PublishWanted();
@@ -266,7 +274,9 @@ void LeaderRepair::ContinueLater() {
 void LeaderRepair::PublishWanted() {
   absl::MutexLock lock(&mutex_);
   wanted_.clear();
+  if (attempt_.spans.empty()) awaited_.clear();
   for (const log::DamagedSpan& span : attempt_.spans) {
+    if (span.offsets.Empty()) continue;
     wanted_.push_back(span.offsets);
     // A follower that is less compacted may have many batches in the gap.
     if (span.claimed_begin.has_value())
@@ -281,6 +291,11 @@ std::optional<OffsetRange> LeaderRepair::Wanted(Offset after) const {
       std::find_if(wanted_.begin(), wanted_.end(),
                    [after](OffsetRange range) { return range.begin > after; });
   return next == wanted_.end() ? wanted_.front() : *next;
+}
+
+std::vector<BrokerId> LeaderRepair::Awaited() const {
+  absl::MutexLock lock(&mutex_);
+  return awaited_;
 }
 
 }  // namespace barnabas::broker

@@ -4,36 +4,41 @@
 // (replica_repair.h). That fails if the leader is the only in-sync replica and
 // no follower can get past the damage. The leader then finds all damaged
 // batches, and takes from its followers those that they have. It gives up the
-// others only when an operator has asked for that with an unclean election.
+// others only when an operator has asked for that with an unclean election, and
+// every running follower has answered that it lacks them. That wait has no time
+// limit, because a follower with a full disk or a cut link may have the only
+// copy. `cluster health` names the followers that are awaited.
 //
 //   state     event                                        next
 //   idle      a follower is blocked; the election          scanning
 //   scanning  done                                         waiting
 //   waiting   further damage                               scanning
 //             no damage remains                            idle
-//             after the election, no follower sends more   removing
+//             after the election, no follower is awaited   removing
 //   removing  done                                         idle
 //   any       another leader epoch                         idle
 //             an error, which `cluster health` shows       ended
 //
-// PartitionDamage owns it. Wanted is thread-safe, and all other methods are
-// called on the partition's loop. Scans and removals run on the workers, a few
-// MiB at a time, while producers and readers go on.
+// PartitionDamage owns it. Wanted and Awaited are thread-safe, and all other
+// methods are called on the partition's loop. Scans and removals run on the
+// workers, a few MiB at a time, while producers and readers go on.
 #ifndef BARNABAS_BROKER_PARTITION_LEADER_REPAIR_H_
 #define BARNABAS_BROKER_PARTITION_LEADER_REPAIR_H_
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
-#include "absl/time/time.h"
+#include "proto/types/ids.h"
 #include "proto/types/offsets.h"
 #include "storage/env/event_loop.h"
 #include "storage/log/batch_copy.h"
@@ -46,14 +51,9 @@ class Partition;
 
 class LeaderRepair {
  public:
-  // Batches are given up when no follower has sent one for so long.
-  static constexpr absl::Duration kFollowerWait = absl::Seconds(4);
-  // A follower answers for one range a second. The wait is longer by this time,
-  // up to the limit.
-  static constexpr absl::Duration kRotationWaitMax = absl::Minutes(1);
-  // A follower sends nothing before its copy has reached the damage. It is
-  // awaited until it has not advanced for so long.
-  static constexpr absl::Duration kCopyWait = absl::Seconds(30);
+  // A follower with several old logs sends from each in turn. It counts as
+  // lacking a range when so many of its copies have not fitted.
+  static constexpr int kMisfitsMax = 4;
   // Reports of further damage cause at most so many scans in a leader epoch.
   static constexpr size_t kScansMax = 1000;
 
@@ -65,12 +65,15 @@ class LeaderRepair {
   void OnEpoch(bool gives_up);
   // Somebody has found the damage `why`.
   void OnDamage(const absl::Status& why, bool blocks_follower);
-  // A follower whose log agrees with this one has sent what Wanted asked for.
-  void OnCopy(const log::BatchCopy& copy);
+  // A follower whose log agrees with this one, and ends at `log_end`, has
+  // answered what Wanted asked for. The copy is empty if it has nothing.
+  void OnCopy(BrokerId follower, Offset log_end, const log::BatchCopy& copy);
 
   // Returns damaged offsets. It prefers those above `after`, so that a follower
   // is asked for all of them in turn.
   std::optional<OffsetRange> Wanted(Offset after) const;
+  // The followers that keep the leader from giving up the damaged batches.
+  std::vector<BrokerId> Awaited() const;
 
  private:
   // The state in one leader epoch.
@@ -89,13 +92,11 @@ class LeaderRepair {
     bool restored = false;
     // A copy that does not fit was logged.
     bool refused = false;
-    absl::Duration progressed_at;
-    // The sum of the log ends of the followers that are below the damage, and
-    // when it has changed.
-    std::optional<int64_t> copied;
-    absl::Duration copied_at;
-    // A follower has some of the records that are given up.
-    bool follower_has_more = false;
+    // The copies that have not fitted, by follower and begin of the range. An
+    // empty copy counts as kMisfitsMax.
+    std::map<std::pair<BrokerId, Offset>, int> misfits;
+    // The highest log end of the followers that have answered.
+    Offset follower_end = kNoOffset;
     // Reported offsets that are not compared with the spans yet, and those that
     // have caused a scan.
     std::set<Offset> reported;
@@ -105,7 +106,7 @@ class LeaderRepair {
   void Continue();
   // Whether damage was reported that the scan has not found.
   bool TakeFurtherDamage();
-  // Whether a follower may still send damaged batches.
+  // Whether a follower may still send damaged batches. Updates Awaited.
   bool AwaitsFollowers();
   void Scan(const std::shared_ptr<log::DamageScan>& scan);
   void BeginRemoval();
@@ -119,7 +120,6 @@ class LeaderRepair {
                    std::function<void(const absl::Status&)> done);
   void ContinueLater();
   void PublishWanted();
-  absl::Duration Now() const;
 
   // Collaborators (not owned).
   Partition* const partition_;
@@ -132,6 +132,7 @@ class LeaderRepair {
   // No other lock is taken while this one is held.
   mutable absl::Mutex mutex_;
   std::vector<OffsetRange> wanted_ ABSL_GUARDED_BY(mutex_);
+  std::vector<BrokerId> awaited_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace barnabas::broker

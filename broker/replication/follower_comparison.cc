@@ -104,14 +104,15 @@ absl::StatusOr<std::optional<Agreement>> CompareFollower(
 }
 
 void ExchangeCopies(const std::shared_ptr<Partition>& partition,
-                    const internal::v1::ReplicaStart& start,
+                    BrokerId follower, const internal::v1::ReplicaStart& start,
                     internal::v1::ReplicaMark* agreed) {
-  if (!start.copy().encoded().empty()) {
-    partition->loop()->PostAlways([partition, start] {
+  if (start.has_copy()) {
+    partition->loop()->PostAlways([partition, follower, start] {
       if (!partition->Serve(LeaderEpoch(start.leader_epoch())).ok()) return;
       const internal::v1::WantedBatches& copy = start.copy();
       const Offset end(std::max(copy.begin(), copy.complete_end()));
       partition->damage().repair()->OnCopy(
+          follower, Offset(start.log_end()),
           {{Offset(copy.begin()), end}, copy.encoded()});
     });
   }

@@ -30,7 +30,7 @@ absl::StatusOr<std::optional<Agreement>> CompareFollower(
 // Takes the batches that a follower with an agreeing log has sent for the
 // repair of this log, and asks for the next ones.
 void ExchangeCopies(const std::shared_ptr<Partition>& partition,
-                    const internal::v1::ReplicaStart& start,
+                    BrokerId follower, const internal::v1::ReplicaStart& start,
                     internal::v1::ReplicaMark* agreed);
 
 }  // namespace barnabas::broker

@@ -190,7 +190,7 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
   answer->mutable_agreed()->set_session(start.session());
   answer->mutable_agreed()->set_high_watermark(now->high_watermark.value());
   answer->mutable_agreed()->set_log_start(now->log_start.value());
-  ExchangeCopies(partition, start, answer->mutable_agreed());
+  ExchangeCopies(partition, follower_->broker, start, answer->mutable_agreed());
   env::TaskGroup::PostAlways(
       partition->loop(),
       [partition, epoch, follower_id = *follower_, self = shared_from_this(),

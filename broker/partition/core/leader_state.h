@@ -193,6 +193,7 @@ class LeaderState {
   // Whether `broker` has the whole log of the leader.
   bool HasEverything(BrokerId broker) const;
 
+  BrokerId self() const { return options_.self; }
   LeaderEpoch epoch() const { return options_.epoch; }
   Offset high_watermark() const { return high_watermark_; }
   // The leader's own counted position.

@@ -48,6 +48,18 @@ class LeaderRepairTest : public testing::Test {
     cluster_.Start(2);
     cluster_.RunFor(absl::Seconds(10));
   }
+  void SetFollowerFenced(bool fenced) {
+    const BrokerEpoch epoch = cluster_.image().FindBroker(BrokerId(2))->epoch;
+    cluster_.builder().Add([&](internal::v1::ClusterRecord& record) {
+      record.mutable_broker_change()->set_broker_id(2);
+      record.mutable_broker_change()->set_broker_epoch(epoch.value());
+      record.mutable_broker_change()->set_fenced(fenced);
+    });
+    cluster_.ApplyMetadata();
+  }
+  std::vector<BrokerId> Awaited() {
+    return cluster_.PartitionOn(1)->damage().repair()->Awaited();
+  }
   void ElectUnclean(absl::Duration wait = absl::Seconds(15)) {
     const LeaderEpoch next = cluster_.state().leader_epoch.Next();
     cluster_.Change([next](internal::v1::PartitionChangeRecord& change) {
@@ -102,7 +114,9 @@ TEST_F(LeaderRepairTest, AFollowerWhoseLogEndsInsideTheLossContinues) {
         }));
   });
   ASSERT_FALSE(IsIntact(1));
+  SetFollowerFenced(true);
   ElectUnclean();
+  SetFollowerFenced(false);
   cluster_.Isolate(2, false);
   cluster_.RunFor(absl::Seconds(10));
   EXPECT_THAT(BatchesOn(1), testing::ElementsAre(0, 4, 5));
@@ -112,6 +126,7 @@ TEST_F(LeaderRepairTest, AFollowerWhoseLogEndsInsideTheLossContinues) {
 TEST_F(LeaderRepairTest, DamageAfterTheElectionIsNotGivenUp) {
   Damage(3);
   ASSERT_FALSE(IsIntact(3));
+  SetFollowerFenced(true);
   ElectUnclean();
   ASSERT_TRUE(IsIntact(3));
   Damage(1);
@@ -130,7 +145,11 @@ TEST_F(LeaderRepairTest, ALogThatDoesNotOpenKeepsItsIntactBatches) {
   cluster_.RunFor(absl::Seconds(1));
   ASSERT_FALSE(cluster_.PartitionOn(1)->Log().ok());
   ElectUnclean();
+  // Health names the follower only for a log that is reported as damaged.
+  EXPECT_THAT(Awaited(), testing::ElementsAre(BrokerId(2)));
+  EXPECT_THAT(cluster_.TableOf(1).Troubles(), testing::SizeIs(1));
   StartFollower();
+  EXPECT_THAT(cluster_.TableOf(1).Troubles(), testing::IsEmpty());
   EXPECT_THAT(BatchesOn(2), testing::ElementsAre(0, 1, 2, 3, 5));
 }
 
@@ -164,15 +183,83 @@ TEST_F(LeaderRepairTest, NothingIsGivenUpWhileAFollowerCopiesTowardsIt) {
   cluster_.Isolate(2, false);
   for (int i = 0; i < 50'000 && cluster_.FactsOf(2).log_end < Offset(35); ++i)
     cluster_.RunFor(absl::Microseconds(100));
-  // The link is slow.
   cluster_.Isolate(2, true);
-  cluster_.RunFor(absl::Seconds(15));
+  cluster_.RunFor(absl::Minutes(2));
   ASSERT_THAT(cluster_.FactsOf(2).log_end.value(),
               testing::AllOf(testing::Ge(35), testing::Lt(49)));
   cluster_.Isolate(2, false);
   cluster_.RunFor(absl::Seconds(15));
   EXPECT_TRUE(cluster_.BytesOf(1) == intact);
 }
+
+TEST_F(LeaderRepairTest, NothingIsGivenUpWhileTheDiskOfAFollowerIsFull) {
+  const std::string intact = cluster_.BytesOf(1);
+  Damage(1);
+  ASSERT_FALSE(IsIntact(1));
+  cluster_.Start(2);
+  cluster_.SetDiskFull(2, true);
+  ElectUnclean(absl::Minutes(2));
+  EXPECT_THAT(Awaited(), testing::ElementsAre(BrokerId(2)));
+  cluster_.SetDiskFull(2, false);
+  cluster_.RunFor(absl::Seconds(15));
+  EXPECT_EQ(cluster_.BytesOf(1), intact);
+  EXPECT_EQ(cluster_.BytesOf(2), intact);
+}
+
+TEST_F(LeaderRepairTest, AFollowerIsNoLongerAwaitedOnceItIsFenced) {
+  Damage(1);
+  ASSERT_FALSE(IsIntact(1));
+  ElectUnclean();
+  ASSERT_FALSE(IsIntact(1));
+  SetFollowerFenced(true);
+  cluster_.RunFor(absl::Seconds(1));
+  EXPECT_THAT(BatchesOn(1), testing::ElementsAre(0, 2, 3, 4, 5));
+  EXPECT_THAT(Awaited(), testing::IsEmpty());
+}
+
+TEST_F(LeaderRepairTest, AFollowerIsAskedForEachOfManyRanges) {
+  for (uint64_t ticket = 6; ticket < 300; ++ticket) {
+    cluster_.Produce(1, ticket);
+    cluster_.RunFor(absl::Milliseconds(100));
+  }
+  StartFollower();
+  // The follower also writes its buffered batches to the segment.
+  cluster_.RunFor(absl::Minutes(2));
+  for (int64_t batch = 1; batch < 290; batch += 3) {
+    Damage(batch);
+    Damage(batch, kRecordByte, /*broker=*/2);
+  }
+  Damage(298);
+  cluster_.Isolate(2, true);
+  ASSERT_FALSE(VerifyBatchesAt(*cluster_.PartitionOn(2), Offset(5), 1).ok());
+  cluster_.RunFor(absl::Seconds(10));
+  ASSERT_FALSE(IsIntact(1));
+  ElectUnclean(absl::ZeroDuration());
+  cluster_.Isolate(2, false);
+  cluster_.RunFor(absl::Minutes(5));
+  EXPECT_THAT(BatchesOn(1), testing::Contains(298));
+  EXPECT_EQ(cluster_.state().isr.size(), 2u);
+}
+
+// The parameter is a byte of a batch. The wait for a follower has no time
+// limit, so no kind of damage may keep the follower from answering.
+class DamagedByteTest : public LeaderRepairTest,
+                        public testing::WithParamInterface<int64_t> {};
+
+TEST_P(DamagedByteTest, TheElectionEndsWithEqualLogs) {
+  Damage(4, GetParam());
+  Damage(1);
+  ASSERT_FALSE(IsIntact(1));
+  cluster_.Start(2);
+  ElectUnclean(absl::Seconds(30));
+  EXPECT_THAT(BatchesOn(1), testing::IsSupersetOf({0, 1, 2, 3, 5}));
+  EXPECT_EQ(cluster_.BytesOf(2), cluster_.BytesOf(1));
+  EXPECT_EQ(cluster_.state().isr.size(), 2u);
+}
+
+// The fields before the checksum, and the first one that it covers.
+INSTANTIATE_TEST_SUITE_P(Header, DamagedByteTest,
+                         testing::Range<int64_t>(0, 22));
 
 // The leader has removed the batches before "needed", and a later tombstone.
 // The follower has them all, and the former have the size of that batch.

@@ -80,8 +80,10 @@ class DamageTest(unittest.TestCase):
 
     def fill(self, replicas=(100, 101, 102)):
         self.create(replicas)
+        self.produce(address_of(replicas[0]))
+
+    def produce(self, leader):
         # Each call stores exactly one batch.
-        leader = address_of(replicas[0])
         for first in range(0, RECORDS, BATCH):
             records = [{'value': base64.b64encode(value.encode()).decode()}
                        for value in VALUES[first:first + BATCH]]
@@ -258,6 +260,37 @@ class DamageTest(unittest.TestCase):
         output = consumer.communicate(timeout=PATIENCE_S)[0]
         self.assertEqual((0, VALUES), (consumer.returncode, output.split()))
         self.assert_repaired(100)
+
+    def test_an_unclean_election_waits_for_a_follower_that_hangs(self):
+        def prints(command, text):
+            wait_for(text, lambda: text in run(
+                f'barnabas {command} -b {address_of(100)}', check=False).stdout,
+                PATIENCE_S)
+
+        self.create((100, 101), '-c min.insync.replicas=1')
+        run('barnabas dev kill 101')
+        try:
+            wait_for('one replica', lambda: self.in_sync() == [100], PATIENCE_S)
+            self.produce(address_of(100))
+            self.flip(100)
+        finally:
+            run('barnabas dev resume 101')
+        elect = f'partition elect {self.topic}:0 --unclean'
+        prints('cluster health', elect)
+        # The paused follower is not fenced during the test.
+        run('barnabas config set cluster broker.session.timeout.ms=60s')
+        self.addCleanup(
+            run, 'barnabas config unset cluster broker.session.timeout.ms')
+        run('barnabas dev kill 101 --pause')
+        try:
+            prints(elect + ' --yes', 'gives up')
+            prints('cluster health', 'before broker 101 has looked for them')
+        finally:
+            run('barnabas dev resume 101')
+        wait_for('the repair', lambda: self.verify()[0] == 0, PATIENCE_S)
+        self.assertEqual(VALUES[:BATCH] + VALUES[2 * BATCH:],
+                         self.consume('-o start').stdout.split())
+        run(f"barnabas cluster confirm-loss 'topic {self.topic}' --yes")
 
     def test_the_only_copy_is_skipped_only_on_request(self):
         self.fill((102,))

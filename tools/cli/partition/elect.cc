@@ -54,7 +54,8 @@ absl::StatusOr<v1::ElectLeadersRequest> ElectionRequestOf(
 std::string ElectionMessageOf(const v1::ElectionResult& result) {
   if (result.gives_up_damage()) {
     return absl::StrCat("broker ", result.leader(),
-                        " gives up its damaged records and keeps all others");
+                        " gives up its damaged records, unless a running "
+                        "follower has them, and keeps all others");
   }
   if (result.has_previous() && result.previous() == result.leader()) {
     if (result.unclean()) {
