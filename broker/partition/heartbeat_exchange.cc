@@ -60,16 +60,14 @@ void DescribeTrouble(const ReplicaRepair::Trouble& trouble,
     finding->set_hint(absl::StrCat(
         "the damaged records are not given up before broker ",
         awaited.front().value(),
-        " has looked for them; if this lasts, check that its disk works and "
-        "has "
-        "free space and that it reaches this broker, or stop it to go on "
-        "without its copy"));
+        " has looked for them; if this lasts, check the link between the two "
+        "brokers and the space on their disks, but keep the folder set-aside; "
+        "to go on without that broker, stop it and repeat the election"));
     return;
   }
   finding->set_hint(absl::StrCat(
       state.replicas.size() > 1
-          ? "start the other replicas, and free their disks if these are full; "
-            "if none has these records, "
+          ? "start the other replicas; if none has these records, "
           : "",
       "restore the damaged file from a backup and restart this node, or give "
       "up only the damaged records: ",

@@ -63,6 +63,7 @@ void LeaderRepair::Continue() {
   if (!attempt_.active || attempt_.ended || attempt_.busy) return;
   const auto positions = partition_->Serve(std::nullopt);
   if (!positions.ok() || !partition_->leader()->leading()) return;
+  NoteLiveFollowers();
   if (attempt_.scan == nullptr || TakeFurtherDamage()) {
     const absl::Status begun = partition_->RunOnLog(
         [this](const PartitionSettings&, Offset, log::PartitionLog* log) {
@@ -97,21 +98,25 @@ void LeaderRepair::Continue() {
   ContinueLater();
 }
 
-bool LeaderRepair::AwaitsFollowers() {
+void LeaderRepair::NoteLiveFollowers() {
   const replica::LeaderState& state = partition_->leader()->state();
+  for (const replica::Member& member : state.members().live) {
+    if (member.broker != state.self()) attempt_.followers.insert(member.broker);
+  }
+}
+
+bool LeaderRepair::AwaitsFollowers() {
   absl::MutexLock lock(&mutex_);
   awaited_.clear();
-  for (const replica::Member& member : state.members().live) {
+  for (const BrokerId follower : attempt_.followers) {
     // A follower that is past the damage never answers. It catches up and takes
     // over, which ends the epoch.
     const auto may_have = [&](OffsetRange range) {
-      const auto found = attempt_.misfits.find({member.broker, range.begin});
+      const auto found = attempt_.misfits.find({follower, range.begin});
       return found == attempt_.misfits.end() || found->second < kMisfitsMax;
     };
-    if (member.broker != state.self() &&
-        std::any_of(wanted_.begin(), wanted_.end(), may_have)) {
-      awaited_.push_back(member.broker);
-    }
+    if (std::any_of(wanted_.begin(), wanted_.end(), may_have))
+      awaited_.push_back(follower);
   }
   return !awaited_.empty();
 }
@@ -147,6 +152,10 @@ void LeaderRepair::OnCopy(BrokerId follower, Offset log_end,
         return absl::OkStatus();
       });
   // In these cases, the follower sends the batches again.
+  LOG_IF(WARNING, CodeOf(restored) == ErrorCode::kDiskFull &&
+                      !std::exchange(attempt_.disk_full, true))
+      << "Partition " << partition_->key() << " (" << partition_->topic()
+      << ") has no space for the batches of a follower: " << restored.message();
   if (CodeOf(restored) == ErrorCode::kDiskFull ||
       CodeOf(restored) == ErrorCode::kOverloaded) {
     return;

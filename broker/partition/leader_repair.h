@@ -5,9 +5,10 @@
 // no follower can get past the damage. The leader then finds all damaged
 // batches, and takes from its followers those that they have. It gives up the
 // others only when an operator has asked for that with an unclean election, and
-// every running follower has answered that it lacks them. That wait has no time
-// limit, because a follower with a full disk or a cut link may have the only
-// copy. `cluster health` names the followers that are awaited.
+// every follower that has run since has answered that it lacks them. That wait
+// has no time limit, because a follower with a full disk or a cut link may have
+// the only copy. `cluster health` names it. To go on without it, the operator
+// stops it and repeats the election.
 //
 //   state     event                                        next
 //   idle      a follower is blocked; the election          scanning
@@ -92,6 +93,11 @@ class LeaderRepair {
     bool restored = false;
     // A copy that does not fit was logged.
     bool refused = false;
+    // A copy that could not be written was logged.
+    bool disk_full = false;
+    // The followers that have been live since the election. One that restarts
+    // is still awaited.
+    std::set<BrokerId> followers;
     // The copies that have not fitted, by follower and begin of the range. An
     // empty copy counts as kMisfitsMax.
     std::map<std::pair<BrokerId, Offset>, int> misfits;
@@ -106,6 +112,7 @@ class LeaderRepair {
   void Continue();
   // Whether damage was reported that the scan has not found.
   bool TakeFurtherDamage();
+  void NoteLiveFollowers();
   // Whether a follower may still send damaged batches. Updates Awaited.
   bool AwaitsFollowers();
   void Scan(const std::shared_ptr<log::DamageScan>& scan);

@@ -508,7 +508,8 @@ void AddFaults(const image::ClusterImage& image, const BrokerHealth& broker,
         v1::HEALTH_LEVEL_CRITICAL, v1::HEALTH_KIND_DISK_FULL, subject,
         "the disk is full: produce requests are refused",
         "free space: barnabas topic trim, retention.bytes, a larger disk; see "
-        "barnabas broker log-dirs and the folder set-aside",
+        "barnabas broker log-dirs, and the folder set-aside unless a log is "
+        "damaged",
         findings);
   }
   if (faults.suspended_ms() > 0) {

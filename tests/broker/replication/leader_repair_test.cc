@@ -206,13 +206,14 @@ TEST_F(LeaderRepairTest, NothingIsGivenUpWhileTheDiskOfAFollowerIsFull) {
   EXPECT_EQ(cluster_.BytesOf(2), intact);
 }
 
-TEST_F(LeaderRepairTest, AFollowerIsNoLongerAwaitedOnceItIsFenced) {
+TEST_F(LeaderRepairTest, AFollowerThatStopsIsAwaitedUntilTheNextElection) {
   Damage(1);
   ASSERT_FALSE(IsIntact(1));
   ElectUnclean();
-  ASSERT_FALSE(IsIntact(1));
   SetFollowerFenced(true);
-  cluster_.RunFor(absl::Seconds(1));
+  cluster_.RunFor(absl::Minutes(2));
+  ASSERT_FALSE(IsIntact(1));
+  ElectUnclean();
   EXPECT_THAT(BatchesOn(1), testing::ElementsAre(0, 2, 3, 4, 5));
   EXPECT_THAT(Awaited(), testing::IsEmpty());
 }
