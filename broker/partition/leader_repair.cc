@@ -168,7 +168,8 @@ void LeaderRepair::OnCopy(BrokerId follower, Offset log_end,
         << "Partition " << partition_->key() << " (" << partition_->topic()
         << ") cannot restore the damaged offsets [" << begin << ", "
         << span->offsets.end << "): a follower has them in its log or in "
-        << "set-aside, but they are compacted differently or of another epoch";
+        << "set-aside, but they have another size or epoch, or are compacted "
+        << "differently";
     return;
   }
   if (!restored.ok()) return Fail(restored);

@@ -66,6 +66,7 @@ void LogOpener::Open(const std::shared_ptr<Partition>& partition,
         config.opens_damaged = partition->damage().gives_up();
         config.lost_start_max = log::LostStartMax(
             IsInternalTopic(partition->topic()), partition->remote().end);
+        config.has_followers = partition->HasOtherReplicas();
         auto log = deps_.directory->OpenLog(partition->key(),
                                             partition->topic(), config);
         if (!log.ok()) {

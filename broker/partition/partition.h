@@ -206,6 +206,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // Whether the metadata that this broker has applied contains `broker` in the
   // in-sync replicas of a partition that it leads.
   bool IsInSync(BrokerId broker) const;
+  bool HasOtherReplicas() const { return Snapshot()->leadership.replicas > 1; }
   // See Leadership::moves_intact.
   bool MovesIntact() const { return Snapshot()->leadership.moves_intact; }
   // The high watermark, whoever leads.

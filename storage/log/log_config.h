@@ -77,6 +77,8 @@ struct LogConfig {
   // If such a log has lost its first segments, its start moves at most to this
   // offset. See lost_start.h.
   Offset lost_start_max{0};
+  // Other replicas may have the remaining lost offsets. These then stay damage.
+  bool has_followers = false;
   CompactionConfig compaction;
   // Whether the records of every produced batch are checked.
   bool validates = true;

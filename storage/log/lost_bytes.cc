@@ -5,7 +5,7 @@
 #include <limits>
 #include <memory>
 #include <optional>
-#include <utility>
+#include <string>
 #include <vector>
 
 #include "glog/logging.h"
@@ -30,10 +30,9 @@ constexpr size_t kLostPartWindow = 64 * kKiB;
 
 class LostBytes {
  public:
-  LostBytes(env::FileSystem* files, std::string directory)
-      : files_(files), directory_(std::move(directory)) {}
+  explicit LostBytes(const RecoveryOptions& options) : options_(options) {}
 
-  absl::Status Mark(Offset lost_start_max, int64_t now_ms);
+  absl::Status Mark();
 
  private:
   // Returns the base of the first segment that recovery will check itself.
@@ -49,12 +48,13 @@ class LostBytes {
     return JoinPath(directory_, FileName(base, kLogSuffix));
   }
 
-  env::FileSystem* const files_;
-  const std::string directory_;
+  const RecoveryOptions& options_;
+  env::FileSystem* const files_ = options_.files;
+  const std::string& directory_ = options_.directory;
   LogFiles listing_;
 };
 
-absl::Status LostBytes::Mark(Offset lost_start_max, int64_t now_ms) {
+absl::Status LostBytes::Mark() {
   const auto stored = ReadOffsetFile(files_, directory_, kLogStartFileName);
   if (CodeOf(stored.status()) != ErrorCode::kCorruptLog)
     RETURN_IF_ERROR(stored.status());
@@ -80,16 +80,27 @@ absl::Status LostBytes::Mark(Offset lost_start_max, int64_t now_ms) {
     RETURN_IF_ERROR(
         WriteOffsetFile(files_, directory_, kLogStartFileName, start));
   }
-  if (bases.front() <= start) return absl::OkStatus();
+  OffsetRange lost{start, std::max(start, bases.front())};
+  if (options_.has_followers && options_.lost_start_max < lost.end) {
+    const OffsetRange wanted{std::max(start, options_.lost_start_max),
+                             lost.end};
+    RETURN_IF_ERROR(CreateSegments(wanted));
+    RETURN_IF_ERROR(files_->SyncDirectory(directory_));
+    lost.end = wanted.begin;
+  }
+  if (lost.Empty()) return absl::OkStatus();
   LOG(WARNING) << "The log " << directory_ << " gives up the offsets [" << start
-               << ", " << bases.front() << "), whose segments are missing";
-  return GiveUpLostStart(files_, directory_, {start, bases.front()},
-                         lost_start_max, now_ms);
+               << ", " << lost.end << "), whose segments are missing";
+  return GiveUpLostStart(files_, directory_, lost, options_.lost_start_max,
+                         options_.clock->WallMs());
 }
 
 absl::StatusOr<Offset> LostBytes::MarkBelowPoint(Offset log_start) {
   const auto stored = DurablePointFile::Read(files_, directory_);
   if (CodeOf(stored.status()) == ErrorCode::kCorruptLog) {
+    // Without a point, recovery removes all segments after the first lost byte.
+    if (listing_.segments.size() > 1)
+      return MovePointToLastSegment(options_.first_round);
     RETURN_IF_ERROR(
         files_->RemoveFile(JoinPath(directory_, kDurablePointFileName)));
     return log_start;
@@ -172,9 +183,8 @@ absl::Status LostBytes::Extend(Offset base, int64_t size) {
 
 }  // namespace
 
-absl::Status MarkLostBytes(env::FileSystem* files, const std::string& directory,
-                           Offset lost_start_max, int64_t now_ms) {
-  return LostBytes(files, directory).Mark(lost_start_max, now_ms);
+absl::Status MarkLostBytes(const RecoveryOptions& options) {
+  return LostBytes(options).Mark();
 }
 
 }  // namespace barnabas::log

@@ -2,23 +2,19 @@
 //
 // Zeros are written where durable batches are missing. They are ordinary damage
 // then: readers and followers stop there, and the repair replaces them. Missing
-// first segments are given up at once (lost_start.h). No intact batch is
-// changed. Call it before recovery, and only after an operator has given up the
-// damage. It can be interrupted and repeated. Errors are those of the disk.
+// first segments are given up at once (lost_start.h), unless a follower may
+// have them. No intact batch is changed. Call it before recovery, and only
+// after an operator has given up the damage. It can be interrupted and
+// repeated. Errors are those of the disk.
 #ifndef BARNABAS_STORAGE_LOG_LOST_BYTES_H_
 #define BARNABAS_STORAGE_LOG_LOST_BYTES_H_
 
-#include <cstdint>
-#include <string>
-
 #include "absl/status/status.h"
-#include "proto/types/offsets.h"
-#include "storage/env/file.h"
+#include "storage/log/recovery.h"
 
 namespace barnabas::log {
 
-absl::Status MarkLostBytes(env::FileSystem* files, const std::string& directory,
-                           Offset lost_start_max, int64_t now_ms);
+absl::Status MarkLostBytes(const RecoveryOptions& options);
 
 }  // namespace barnabas::log
 

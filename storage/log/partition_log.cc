@@ -35,7 +35,8 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> PartitionLog::Open(
           options.config.index_interval_bytes, options.clean,
           options.config.offset_gaps, options.config.compaction.enabled,
           journal == nullptr ? 0 : journal->NewEra() << kRoundBits,
-          options.config.opens_damaged, options.config.lost_start_max}));
+          options.config.opens_damaged, options.config.lost_start_max,
+          options.config.has_followers}));
   Options opened = options;
   const bool point_synced =
       recovered.is_new ||

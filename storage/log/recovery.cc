@@ -347,11 +347,7 @@ absl::Status Recovery::RecordMarks() {
 absl::StatusOr<RecoveredLog> Recover(const RecoveryOptions& options) {
   const absl::Duration begin = options.clock->Monotonic();
   RETURN_IF_ERROR(FinishSwaps(options.files, options.directory));
-  if (options.opens_damaged) {
-    RETURN_IF_ERROR(MarkLostBytes(options.files, options.directory,
-                                  options.lost_start_max,
-                                  options.clock->WallMs()));
-  }
+  if (options.opens_damaged) RETURN_IF_ERROR(MarkLostBytes(options));
   RecoveryScan scan(options.files, options.directory,
                     options.index_interval_bytes, options.clock->WallMs(),
                     options.offset_gaps, options.compacts,

@@ -77,6 +77,7 @@ struct RecoveryOptions {
   // See LogConfig.
   bool opens_damaged = false;
   Offset lost_start_max{0};
+  bool has_followers = false;
 };
 
 absl::StatusOr<RecoveredLog> Recover(const RecoveryOptions& options);

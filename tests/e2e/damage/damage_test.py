@@ -379,6 +379,23 @@ class DamageTest(unittest.TestCase):
         kept = self.consume('-o start --skip-damaged').stdout.split()
         self.assertEqual(VALUES[:300] + ['again'], kept)
 
+    def test_a_lost_first_segment_returns_from_a_log_that_does_not_open(self):
+        self.create((100, 101), '-c min.insync.replicas=1')
+        self.produce(address_of(100))
+        run('barnabas dev kill 101')
+        try:
+            wait_for('one replica', lambda: self.in_sync() == [100], PATIENCE_S)
+            run('barnabas dev kill 100')
+            self.segment_of(100).unlink()
+            max(self.segment_of(101).parent.glob('*.log')).unlink()
+            run('barnabas dev resume 100')
+        finally:
+            run('barnabas dev resume 101')
+        run(f'barnabas partition elect {self.topic}:0 --unclean --yes')
+        wait_for('the repair', lambda: self.verify()[0] == 0, PATIENCE_S)
+        self.assert_reads_all('-o start')
+        run(f"barnabas cluster confirm-loss 'topic {self.topic}' --yes")
+
     def test_no_loss_is_accepted_while_other_replicas_have_the_records(self):
         self.fill()
         segment = self.segment_of(102)

@@ -47,6 +47,7 @@ class LogTransactionsTest : public testing::Test {
     PartitionLog::Options options = OptionsOn(&files_, &clock_);
     options.config.compaction.delete_retention_ms = 1000;
     options.config.opens_damaged = damaged;
+    options.config.has_followers = has_followers_;
     options.clean = clean;
     ASSERT_OK_AND_ASSIGN(log_, PartitionLog::Open(options));
   }
@@ -114,6 +115,7 @@ class LogTransactionsTest : public testing::Test {
   support::FaultFiles files_;
   support::FakeClock clock_;
   std::unique_ptr<PartitionLog> log_;
+  bool has_followers_ = false;
   std::map<int, int16_t> epochs_;
   std::map<int, int32_t> sequences_;
 };
@@ -363,10 +365,11 @@ TEST_F(LogTransactionsTest, GivingUpDamagedMarkersChangesNoOutcome) {
 }
 
 // The parameters are the number of a segment, the bytes that it keeps (-1 if it
-// is deleted), and whether the snapshots and the indexes of aborts are lost.
+// is deleted), whether the snapshots and the indexes of aborts are lost, and
+// whether the log has followers.
 class LostSegmentTest
     : public LogTransactionsTest,
-      public testing::WithParamInterface<std::tuple<int, int, bool>> {
+      public testing::WithParamInterface<std::tuple<int, int, bool, bool>> {
  protected:
   // Writes four segments. The value of a committed record is its offset.
   void Fill() {
@@ -401,7 +404,8 @@ class LostSegmentTest
 };
 
 TEST_P(LostSegmentTest, OtherSegmentsStayAndNoAbortedRecordIsRead) {
-  const auto [number, bytes, outcomes_lost] = GetParam();
+  const auto [number, bytes, outcomes_lost, has_followers] = GetParam();
+  has_followers_ = has_followers;
   Fill();
   std::vector<std::string> expected = Committed();
   std::vector<Offset> bases = ListLogFiles(&files_, "log")->segments;
@@ -465,7 +469,7 @@ TEST_F(DeletedSegmentTest, AnOpenLogWritesItsFilesAgain) {
 INSTANTIATE_TEST_SUITE_P(All, LostSegmentTest,
                          testing::Combine(testing::Range(0, 4),
                                           testing::Values(-1, 0, 78, 100),
-                                          testing::Bool()));
+                                          testing::Bool(), testing::Bool()));
 
 }  // namespace
 }  // namespace barnabas::log

@@ -79,6 +79,32 @@ TEST_F(MissingSegmentTest, ALogThatGivesUpItsFirstSegmentsKeepsItsStart) {
   ExpectGivenUp(LoseTwoSegments(), Offset(0), Offset(0));
 }
 
+TEST_F(MissingSegmentTest, FirstSegmentsThatAFollowerMayHaveStayDamage) {
+  const Offset lost_end = LoseTwoSegments();
+  PartitionLog::Options options = OptionsOn(&files_, &clock_);
+  options.config.opens_damaged = options.config.has_followers = true;
+  options.config.lost_start_max = Offset(3);
+  ASSERT_OK_AND_ASSIGN(const auto log, PartitionLog::Open(options));
+  EXPECT_EQ(log->facts().log_start, Offset(3));
+  const std::unique_ptr<DamageScan> scan = log->cleaning().StartDamageScan();
+  while (!scan->over()) ASSERT_OK(scan->Run());
+  ASSERT_EQ(scan->spans().size(), 1u);
+  EXPECT_EQ(scan->spans()[0].offsets, (OffsetRange{Offset(3), lost_end}));
+}
+
+TEST_F(MissingSegmentTest, LaterSegmentsStayIfTheDurablePointIsDamagedToo) {
+  Fill(40, /*close=*/true);
+  const Offset second = ListLogFiles(&files_, "log")->segments.at(1);
+  ASSERT_OK(RemoveSegmentFiles(&files_, "log", second));
+  for (const int64_t slot : {0, 512})
+    Overwrite(JoinPath("log", kDurablePointFileName), slot + 8, "damaged");
+  ASSERT_THAT(Open(), support::HasErrorCode(ErrorCode::kCorruptLog));
+  PartitionLog::Options options = OptionsOn(&files_, &clock_);
+  options.config.opens_damaged = true;
+  ASSERT_OK_AND_ASSIGN(const auto log, PartitionLog::Open(options));
+  EXPECT_EQ(log->facts().log_end, batches_.back().next);
+}
+
 TEST_F(MissingSegmentTest, TheStartMovesPastTheLostRecordsOfTheStore) {
   ExpectGivenUp(LoseTwoSegments(), LostStartMax(false, Offset(3)), Offset(3));
 }
