@@ -214,14 +214,19 @@ absl::StatusOr<PartitionRead> RemoteTier::Read(
     slices.push_back(slice.value());
   } while (size < bytes_max && slices.size() < kBlocksPerReadMax &&
            listed != nullptr && outcome.next_offset < listed->end);
-  // Of the entries for one transaction, the first one remains.
+  // Of the entries for one transaction, the first one remains. An entry may
+  // name a marker that a restore has cut off, and another producer's marker may
+  // have that offset now.
   log::AbortedList& aborted = outcome.aborted;
+  const auto key = [](const log::AbortedTransaction& each) {
+    return std::pair(each.marker, each.producer);
+  };
   std::stable_sort(
       aborted.begin(), aborted.end(),
-      [](const auto& a, const auto& b) { return a.marker < b.marker; });
+      [&](const auto& a, const auto& b) { return key(a) < key(b); });
   aborted.erase(std::unique(aborted.begin(), aborted.end(),
-                            [](const auto& a, const auto& b) {
-                              return a.marker == b.marker;
+                            [&](const auto& a, const auto& b) {
+                              return key(a) == key(b);
                             }),
                 aborted.end());
   char* next = allocate(size);
