@@ -576,6 +576,8 @@ void FollowerRole::Fail(const absl::Status& why) {
       << "Partition " << source_->key << " cannot be copied from broker "
       << source_->leader << ": " << why.message();
   if (log_->facts().failed) owner_->OnLogFailed(why);
+  // The batches of an old log may have found no space.
+  if (CodeOf(why) == ErrorCode::kDiskFull) searched_at_.reset();
   if (stream_ != nullptr) {
     const log::PartitionLog::Facts facts = log_->facts();
     stream_->Report({.written = facts.log_end,

@@ -56,13 +56,16 @@ void DescribeTrouble(const ReplicaRepair::Trouble& trouble,
     finding->set_hint("wait until another replica leads, and check the disk");
     return;
   }
+  const std::string elect = absl::StrCat(
+      "barnabas partition elect ", image.FindTopic(log.key.topic)->name, ":",
+      log.key.partition.value(), " --unclean");
   if (!awaited.empty()) {
     finding->set_hint(absl::StrCat(
-        "the damaged records are not given up before broker ",
-        awaited.front().value(),
-        " has looked for them; if this lasts, check the link between the two "
-        "brokers and the space on their disks, but keep the folder set-aside; "
-        "to go on without that broker, stop it and repeat the election"));
+        "wait for broker ", awaited.front().value(),
+        ", which may have the damaged records; if this lasts, check the link "
+        "and the free space of both brokers, but keep the folder set-aside; to "
+        "go on without that broker, stop it and run ",
+        elect));
     return;
   }
   finding->set_hint(absl::StrCat(
@@ -74,8 +77,7 @@ void DescribeTrouble(const ReplicaRepair::Trouble& trouble,
       image::LevelOf(image, image::kMetadataFeature) < image::kSafeguardsLevel
           ? "barnabas cluster features upgrade metadata, and then "
           : "",
-      "barnabas partition elect ", image.FindTopic(log.key.topic)->name, ":",
-      log.key.partition.value(), " --unclean"));
+      elect));
 }
 
 }  // namespace

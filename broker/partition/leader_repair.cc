@@ -83,8 +83,16 @@ void LeaderRepair::Continue() {
     if (!attempt_.gives_up || !log.ok() || (*log)->CheckFiles().ok())
       return Finish();
   }
-  if (!attempt_.gives_up) return;
-  if (AwaitsFollowers()) {
+  if (attempt_.gives_up) GiveUpOrWait();
+}
+
+void LeaderRepair::GiveUpOrWait() {
+  attempt_.verdict = attempt_.answers.Judge(Damage());
+  {
+    absl::MutexLock lock(&mutex_);
+    awaited_ = attempt_.verdict.awaited;
+  }
+  if (!attempt_.verdict.awaited.empty()) {
     // A log that was opened with its damage has no report yet.
     if (!partition_->damage().IsDamaged()) {
       partition_->damage().ReportUnusable(
@@ -101,24 +109,16 @@ void LeaderRepair::Continue() {
 void LeaderRepair::NoteLiveFollowers() {
   const replica::LeaderState& state = partition_->leader()->state();
   for (const replica::Member& member : state.members().live) {
-    if (member.broker != state.self()) attempt_.followers.insert(member.broker);
+    if (member.broker != state.self()) attempt_.answers.Expect(member.broker);
   }
 }
 
-bool LeaderRepair::AwaitsFollowers() {
-  absl::MutexLock lock(&mutex_);
-  awaited_.clear();
-  for (const BrokerId follower : attempt_.followers) {
-    // A follower that is past the damage never answers. It catches up and takes
-    // over, which ends the epoch.
-    const auto may_have = [&](OffsetRange range) {
-      const auto found = attempt_.misfits.find({follower, range.begin});
-      return found == attempt_.misfits.end() || found->second < kMisfitsMax;
-    };
-    if (std::any_of(wanted_.begin(), wanted_.end(), may_have))
-      awaited_.push_back(follower);
-  }
-  return !awaited_.empty();
+std::vector<replica::DamagedRange> LeaderRepair::Damage() const {
+  std::vector<replica::DamagedRange> damage;
+  damage.reserve(attempt_.spans.size());
+  for (const log::DamagedSpan& span : attempt_.spans)
+    damage.push_back({span.offsets, span.claimed_begin});
+  return damage;
 }
 
 void LeaderRepair::Scan(const std::shared_ptr<log::DamageScan>& scan) {
@@ -141,11 +141,9 @@ void LeaderRepair::OnCopy(BrokerId follower, Offset log_end,
       attempt_.spans.begin(), attempt_.spans.end(),
       [begin](const auto& each) { return each.offsets.Contains(begin); });
   if (attempt_.scan == nullptr || span == attempt_.spans.end()) return;
-  attempt_.follower_end = std::max(attempt_.follower_end, log_end);
-  if (copy.batches.empty()) {
-    attempt_.misfits[{follower, begin}] = kMisfitsMax;
-    return;
-  }
+  attempt_.answers.OnBlocked(follower, log_end);
+  if (copy.batches.empty())
+    return attempt_.answers.OnNothing(follower, begin, copy.offsets.end);
   const absl::Status restored = partition_->RunOnLog(
       [&](const PartitionSettings&, Offset, log::PartitionLog* log) {
         ASSIGN_OR_RETURN(*span, log->cleaning().RestoreBatches(*span, copy));
@@ -161,7 +159,7 @@ void LeaderRepair::OnCopy(BrokerId follower, Offset log_end,
     return;
   }
   if (CodeOf(restored) == ErrorCode::kInvalidRecord) {
-    ++attempt_.misfits[{follower, begin}];
+    attempt_.answers.OnMisfit(follower, begin);
     // The follower is asked from that offset next.
     if (span->claimed_begin > begin) return;
     LOG_IF(WARNING, !std::exchange(attempt_.refused, true))
@@ -186,8 +184,8 @@ void LeaderRepair::BeginRemoval() {
   std::shared_ptr<log::CompactionJob> job;
   const absl::Status begun = partition_->RunOnLog(
       [&](const PartitionSettings&, Offset, log::PartitionLog* log) {
-        ASSIGN_OR_RETURN(job,
-                         log->cleaning().StartDamageRemoval(*attempt_.scan));
+        ASSIGN_OR_RETURN(job, log->cleaning().StartDamageRemoval(
+                                  *attempt_.scan, attempt_.verdict.kept));
         return absl::OkStatus();
       });
   if (!begun.ok()) return Fail(begun);
@@ -216,20 +214,16 @@ void LeaderRepair::Remove(const std::shared_ptr<log::CompactionJob>& job) {
 }
 
 void LeaderRepair::OnRemoved() {
-  for (const log::DamagedSpan& span : attempt_.spans) {
+  for (const OffsetRange lost : attempt_.verdict.lost) {
     LOG(WARNING) << "Partition " << partition_->key() << " ("
                  << partition_->topic()
-                 << ") has given up the damaged offsets [" << span.offsets.begin
-                 << ", " << span.offsets.end << ")";
+                 << ") has given up the damaged offsets [" << lost.begin << ", "
+                 << lost.end << ")";
   }
-  // If a follower has some of these offsets, the log still counts as damaged,
-  // and is copied again when that follower has caught up.
-  attempt_.ended = !attempt_.spans.empty() &&
-                   attempt_.spans.front().offsets.begin < attempt_.follower_end;
-  attempt_.gives_up = false;
   attempt_.spans.clear();
   PublishWanted();
-  if (!attempt_.ended) Finish();
+  if (attempt_.verdict.kept.empty()) return Finish();
+  Continue();
 }
 
 void LeaderRepair::Finish() {
@@ -282,16 +276,10 @@ void LeaderRepair::ContinueLater() {
 }
 
 void LeaderRepair::PublishWanted() {
+  std::vector<OffsetRange> wanted = attempt_.answers.Questions(Damage());
   absl::MutexLock lock(&mutex_);
-  wanted_.clear();
+  wanted_ = std::move(wanted);
   if (attempt_.spans.empty()) awaited_.clear();
-  for (const log::DamagedSpan& span : attempt_.spans) {
-    if (span.offsets.Empty()) continue;
-    wanted_.push_back(span.offsets);
-    // A follower that is less compacted may have many batches in the gap.
-    if (span.claimed_begin.has_value())
-      wanted_.push_back({*span.claimed_begin, span.offsets.end});
-  }
 }
 
 std::optional<OffsetRange> LeaderRepair::Wanted(Offset after) const {

@@ -5,10 +5,10 @@
 // no follower can get past the damage. The leader then finds all damaged
 // batches, and takes from its followers those that they have. It gives up the
 // others only when an operator has asked for that with an unclean election, and
-// every follower that has run since has answered that it lacks them. That wait
-// has no time limit, because a follower with a full disk or a cut link may have
-// the only copy. `cluster health` names it. To go on without it, the operator
-// stops it and repeats the election.
+// every follower that has run since has answered that it lacks them
+// (core/repair_answers.h). That wait has no time limit, because a follower with
+// a full disk or a cut link may have the only copy. `cluster health` names it.
+// To go on without it, the operator stops it and repeats the election.
 //
 //   state     event                                        next
 //   idle      a follower is blocked; the election          scanning
@@ -17,6 +17,7 @@
 //             no damage remains                            idle
 //             after the election, no follower is awaited   removing
 //   removing  done                                         idle
+//             done, and a follower has the other batches   scanning
 //   any       another leader epoch                         idle
 //             an error, which `cluster health` shows       ended
 //
@@ -29,16 +30,15 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
-#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
+#include "broker/partition/core/repair_answers.h"
 #include "proto/types/ids.h"
 #include "proto/types/offsets.h"
 #include "storage/env/event_loop.h"
@@ -52,9 +52,6 @@ class Partition;
 
 class LeaderRepair {
  public:
-  // A follower with several old logs sends from each in turn. It counts as
-  // lacking a range when so many of its copies have not fitted.
-  static constexpr int kMisfitsMax = 4;
   // Reports of further damage cause at most so many scans in a leader epoch.
   static constexpr size_t kScansMax = 1000;
 
@@ -95,14 +92,10 @@ class LeaderRepair {
     bool refused = false;
     // A copy that could not be written was logged.
     bool disk_full = false;
-    // The followers that have been live since the election. One that restarts
-    // is still awaited.
-    std::set<BrokerId> followers;
-    // The copies that have not fitted, by follower and begin of the range. An
-    // empty copy counts as kMisfitsMax.
-    std::map<std::pair<BrokerId, Offset>, int> misfits;
-    // The highest log end of the followers that have answered.
-    Offset follower_end = kNoOffset;
+    // It expects all followers that have been live since the attempt began.
+    replica::RepairAnswers answers;
+    // That of the running removal.
+    replica::RepairAnswers::Verdict verdict;
     // Reported offsets that are not compared with the spans yet, and those that
     // have caused a scan.
     std::set<Offset> reported;
@@ -113,8 +106,9 @@ class LeaderRepair {
   // Whether damage was reported that the scan has not found.
   bool TakeFurtherDamage();
   void NoteLiveFollowers();
-  // Whether a follower may still send damaged batches. Updates Awaited.
-  bool AwaitsFollowers();
+  std::vector<replica::DamagedRange> Damage() const;
+  // Continues an attempt that gives up batches, after a complete scan.
+  void GiveUpOrWait();
   void Scan(const std::shared_ptr<log::DamageScan>& scan);
   void BeginRemoval();
   void Remove(const std::shared_ptr<log::CompactionJob>& job);

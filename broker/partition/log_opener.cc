@@ -54,6 +54,17 @@ absl::Status WithRepair(const absl::Status& why, const Partition& partition,
                         partition.key().partition.value(), " --unclean"));
 }
 
+void NoteRepairableEnd(const Partition& partition,
+                       log::LogDirectory* directory) {
+  const absl::StatusOr<Offset> end =
+      directory->RepairableEndOf(partition.key());
+  LOG_IF(WARNING, !end.ok())
+      << "An election counts the log of partition " << partition.key()
+      << " as empty, because its end cannot be read: "
+      << end.status().message();
+  partition.damage().set_repairable_end(end.value_or(Offset(0)));
+}
+
 }  // namespace
 
 void LogOpener::Open(const std::shared_ptr<Partition>& partition,
@@ -70,6 +81,10 @@ void LogOpener::Open(const std::shared_ptr<Partition>& partition,
         auto log = deps_.directory->OpenLog(partition->key(),
                                             partition->topic(), config);
         if (!log.ok()) {
+          if (CodeOf(log.status()) == ErrorCode::kCorruptLog &&
+              !config.opens_damaged) {
+            NoteRepairableEnd(*partition, deps_.directory);
+          }
           log = WithRepair(log.status(), *partition, *deps_.directory);
           OnFailed(partition, high_watermark, log.status(), failures);
           if (MayPass(log.status()))
@@ -104,8 +119,16 @@ void LogOpener::OnFailed(const std::shared_ptr<Partition>& partition,
       << (again ? "; it will be opened again every few seconds: " : ": ")
       << why.message() << (HintOf(why).empty() ? "" : "; ") << HintOf(why);
   if (CodeOf(why) == ErrorCode::kCorruptLog) {
-    deps_.on_unusable(
-        {.key = partition->key(), .why = why, .damaged = true, .lost = true});
+    PartitionDamage& damage = partition->damage();
+    // The log may have won against a follower that has records.
+    const bool repair_failed =
+        damage.gives_up() && damage.ElectableEnd() > Offset(0);
+    if (repair_failed) damage.set_repairable_end(Offset(0));
+    deps_.on_unusable({.key = partition->key(),
+                       .why = why,
+                       .damaged = true,
+                       .lost = true,
+                       .repair_ended = repair_failed});
   }
   if (!again) return;
   const absl::Duration delay = DoubledDelay({kDelayMin, kDelayMax}, failures);

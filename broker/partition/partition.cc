@@ -198,6 +198,7 @@ std::optional<internal::v1::LogReport> Partition::Report(
       now->log->facts().last_epoch > now->leadership.epoch) {
     report.set_condition(lost ? LogReport::CONDITION_MISSING
                               : LogReport::CONDITION_UNUSABLE);
+    if (lost) report.set_repairable_end(damage_.ElectableEnd().value());
     return report;
   }
   report.set_condition(IsDamaged() ? LogReport::CONDITION_DAMAGED

@@ -35,6 +35,17 @@ void PartitionDamage::ReportDamage(const UnusableLog& log,
       });
 }
 
+Offset PartitionDamage::ElectableEnd() const {
+  // A follower of a compacted log may have to begin again, and would drop its
+  // old keys. A follower of a tiered log downloads what it lacks when it leads.
+  if (!partition_->HasOtherReplicas() ||
+      partition_->settings().log.compaction.enabled ||
+      partition_->remote().end > Offset(0)) {
+    return Offset(0);
+  }
+  return Offset(repairable_end_);
+}
+
 void PartitionDamage::ReportRepair(const absl::Status& result) {
   absl::MutexLock lock(&mutex_);
   damaged_ = !result.ok();

@@ -68,6 +68,10 @@ class PartitionDamage {
   // Whether this broker leads its epoch in order to give up damaged batches.
   bool gives_up() const { return gives_up_; }
   void set_gives_up(bool gives_up) { gives_up_ = gives_up; }
+  // For a log that is too damaged to open; see log::RepairableEnd.
+  void set_repairable_end(Offset end) { repairable_end_ = end.value(); }
+  // The end with which that log stands against the logs of followers, or 0.
+  Offset ElectableEnd() const;
   LeaderRepair* repair() { return &repair_; }
 
  private:
@@ -84,6 +88,7 @@ class PartitionDamage {
   std::atomic<bool> gives_up_ = false;
   std::atomic<int64_t> blocked_at_ = 0;
   std::atomic<int64_t> repairs_ = 0;
+  std::atomic<int64_t> repairable_end_ = 0;
   LeaderRepair repair_;
 };
 

@@ -35,6 +35,9 @@ void ReplicaRepair::Add(const UnusableLog& log) {
   const bool worse = log.damaged && !replica.log.damaged;
   if (added || replica.replaced || worse) {
     replica = Replica{{.log = log}, std::nullopt};
+    const image::PartitionState* const state = image_.FindPartition(log.key);
+    if (log.lost && log.repair_ended && state != nullptr)
+      replica.failed_epoch = state->leader_epoch;
     LOG_IF(ERROR, !log.outdated) << "The log of partition " << log.key
                                  << " cannot be used: " << log.why.message();
   } else if (log.blocks_follower && !replica.log.blocks_follower) {
@@ -85,8 +88,11 @@ bool ReplicaRepair::Continue(const TopicPartition& key, Replica& replica) {
   if (log.outdated && (leads || !state->HasLeader())) return true;
   const bool compares = image::ComparesLogs(image_);
   if (compares && !state->HasLeader()) return false;
+  // After a failed repair, an empty log would make the followers drop their
+  // records. Only another election permits that.
   const bool given_up =
       leads && log.lost && state->loss.epoch == state->leader_epoch &&
+      replica.failed_epoch != state->leader_epoch &&
       state->loss.cause == internal::v1::RecordLoss::CAUSE_UNCLEAN_ELECTION;
   // The leader may have proposed that a replica with an open log joins. The
   // change that follows the report makes that proposal fail.

@@ -78,6 +78,8 @@ class ReplicaRepair {
     std::optional<PartitionEpoch> first_told = std::nullopt;
     // The epoch for which it has accepted that.
     std::optional<PartitionEpoch> accepted = std::nullopt;
+    // The epoch in which the log has failed to open with its damage.
+    LeaderEpoch failed_epoch = kNoLeaderEpoch;
 
     // Whether the answer for `epoch` concerns this log, and no earlier one.
     bool Awaits(PartitionEpoch epoch) const {

@@ -119,6 +119,10 @@ class Comparison {
   }
 
   absl::Status Elect(image::PartitionState& after) const {
+    if (const ReplicaLog* const log = LongestAfterRepair()) {
+      Install(log->broker, RecordLoss::CAUSE_UNCLEAN_ELECTION, after);
+      return absl::OkStatus();
+    }
     if (usable_.empty()) return ElectWithoutLog(after);
     if (!AllowsUnclean()) RETURN_IF_ERROR(CheckNoNewerCopyIsAbsent());
     RETURN_IF_ERROR(CheckWaited());
@@ -290,6 +294,28 @@ class Comparison {
         [&](const auto* a, const auto* b) { return rank(a) < rank(b); });
   }
 
+  // Returns the member whose log does not open, if an operator has accepted a
+  // loss and no log that opens is as long. Otherwise it returns nullptr.
+  const ReplicaLog* LongestAfterRepair() const {
+    if (!election_.forced || !trusted_.empty() || state_.unproven ||
+        image::LevelOf(image_, image::kMetadataFeature) <
+            image::kSafeguardsLevel)
+      return nullptr;
+    const ReplicaLog* longest = nullptr;
+    int64_t end = 0;
+    for (const ReplicaLog* log : usable_)
+      end = std::max(end, log->report->log_end());
+    for (const ReplicaLog& log : election_.logs) {
+      if (!log.live || !IsMember(log.broker) || IsRestored(&log) ||
+          log.report->repairable_end() <= end) {
+        continue;
+      }
+      longest = &log;
+      end = log.report->repairable_end();
+    }
+    return longest;
+  }
+
   // Whether the deposer has all committed records, although its log may be
   // shorter than the log of the deposed leader.
   bool DeposerMayLead() const {
@@ -449,7 +475,16 @@ class Comparison {
   }
 
   absl::Status ElectWithoutLog(image::PartitionState& after) const {
-    for (const BrokerId id : state_.replicas) {
+    std::vector<BrokerId> candidates = state_.replicas;
+    // An unclean election has tried this leader. Its followers do not report
+    // their logs while it leads.
+    if (state_.HasLeader() && state_.loss.epoch == state_.leader_epoch &&
+        state_.loss.cause == RecordLoss::CAUSE_UNCLEAN_ELECTION) {
+      std::stable_partition(
+          candidates.begin(), candidates.end(),
+          [this](BrokerId id) { return id != state_.leader; });
+    }
+    for (const BrokerId id : candidates) {
       if (!IsLive(image_, id)) continue;
       const ReplicaLog* const log = Find(id);
       // The broker begins an empty log, unless its disk fails.

@@ -28,7 +28,10 @@
 // If no log is both complete and trusted, records may be lost. The metadata
 // records that. Such an election needs permission (an unclean election) while
 // an in-sync or eligible replica is absent, if synced records are known to be
-// missing, or if the winner was out of sync and may lack some.
+// missing, or if the winner was out of sync and may lack some. If an operator
+// asks for it, a member whose log is too damaged to open wins over shorter
+// logs. It keeps its intact batches, and its followers keep theirs. Its broker
+// reports no end for a compacted or tiered log.
 //
 // After a recovery no log is trusted. An absent in-sync replica needs no
 // permission then if another one has been open all the time, or if fewer than

@@ -26,7 +26,8 @@ struct BatchCopy {
     return offsets.end < end;
   }
 
-  // The sender has no other batch in this range.
+  // The sender has no other batch in this range. Without batches, a range that
+  // is not empty ends where the sender can continue.
   OffsetRange offsets;
   std::string batches = {};
 };

@@ -23,6 +23,7 @@
 #include "storage/log/format.h"
 #include "storage/log/journal_replay.h"
 #include "storage/log/log_files.h"
+#include "storage/log/lost_bytes.h"
 #include "storage/log/producer_budget.h"
 #include "storage/log/set_aside.h"
 #include "storage/log/shared_syncs.h"
@@ -150,6 +151,10 @@ class DiskLogDirectory final : public LogDirectory {
                               needed);
   }
   absl::Status ShortenSetAside(const FindLog& find) override;
+  absl::StatusOr<Offset> RepairableEndOf(
+      const TopicPartition& partition) override {
+    return RepairableEnd(options_.files, PathOf(partition.ToString()));
+  }
   absl::Status Delete(const TopicPartition& partition) override {
     ASSIGN_OR_RETURN(const std::string moved, MoveToDeleted(partition));
     return RemoveTree(options_.files, moved);
@@ -512,12 +517,17 @@ absl::StatusOr<BatchCopy> DiskLogDirectory::ReadSetAside(
   absl::ReaderMutexLock lock(&set_aside_mutex_);
   ASSIGN_OR_RETURN(const std::vector<std::string> entries,
                    LogsInSetAside(partition));
+  BatchCopy nothing{{range.begin, range.begin}};
   for (size_t i = 0; i < entries.size(); ++i) {
     const std::string& entry = entries[(attempt + i) % entries.size()];
     ASSIGN_OR_RETURN(BatchCopy copy, ReadEntry(options_.files, entry, range));
     if (!copy.batches.empty()) return copy;
+    if (!copy.offsets.Empty() &&
+        (nothing.offsets.Empty() || copy.offsets.end < nothing.offsets.end)) {
+      nothing = std::move(copy);
+    }
   }
-  return BatchCopy{{range.begin, range.begin}};
+  return nothing;
 }
 
 absl::StatusOr<std::vector<std::string>> DiskLogDirectory::LogsInSetAside(

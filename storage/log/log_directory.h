@@ -134,6 +134,10 @@ class LogDirectory {
   // Calls RemoveCopiedSegments for each retired log whose successor is found.
   virtual absl::Status ShortenSetAside(const FindLog& find) = 0;
 
+  // Calls RepairableEnd (lost_bytes.h) for a log that is too damaged to open.
+  virtual absl::StatusOr<Offset> RepairableEndOf(
+      const TopicPartition& partition) = 0;
+
   // Removes a partition after a committed record has deleted it. Its log must
   // be closed. The directory is renamed first, so a crash leaves all or
   // nothing.

@@ -131,7 +131,7 @@ absl::StatusOr<DamagedSpan> SegmentedLog::RestoreBatches(
 }
 
 absl::StatusOr<std::unique_ptr<CompactionJob>> SegmentedLog::StartDamageRemoval(
-    const DamageScan& scan) {
+    const DamageScan& scan, const std::vector<OffsetRange>& kept) {
   RETURN_IF_ERROR(shut_);
   std::vector<DamagedSpan> spans = scan.spans();
   for (const std::shared_ptr<Segment>& segment : Segments()) {
@@ -165,7 +165,7 @@ absl::StatusOr<std::unique_ptr<CompactionJob>> SegmentedLog::StartDamageRemoval(
   }
   CompactionPass::Work work;
   ASSIGN_OR_RETURN(work.replacements,
-                   scan.replacements().Build(spans, published_.epochs()));
+                   scan.replacements().Build(spans, kept, published_.epochs()));
   for (const DamagedSpan& span : spans) {
     if (work.segments.empty() || work.segments.back() != span.segment)
       work.segments.push_back(span.segment);

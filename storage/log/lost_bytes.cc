@@ -13,6 +13,7 @@
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
 #include "storage/log/aborted_files.h"
+#include "storage/log/batch_scan.h"
 #include "storage/log/batch_walk.h"
 #include "storage/log/durable_point.h"
 #include "storage/log/file_names.h"
@@ -185,6 +186,36 @@ absl::Status LostBytes::Extend(Offset base, int64_t size) {
 
 absl::Status MarkLostBytes(const RecoveryOptions& options) {
   return LostBytes(options).Mark();
+}
+
+absl::StatusOr<Offset> RepairableEnd(env::FileSystem* files,
+                                     const std::string& directory) {
+  ASSIGN_OR_RETURN(const std::optional<Offset> first,
+                   StartOfStoredEpochs(files, directory));
+  // Damaged batches cannot be replaced without their epochs.
+  if (!first.has_value()) return Offset(0);
+  const auto point = DurablePointFile::Read(files, directory);
+  if (CodeOf(point.status()) != ErrorCode::kCorruptLog)
+    RETURN_IF_ERROR(point.status());
+  const Offset durable =
+      point.ok() && point->has_value() ? (*point)->end : Offset(0);
+  ASSIGN_OR_RETURN(const LogFiles listing, ListLogFiles(files, directory));
+  if (listing.segments.empty()) return durable;
+  Offset end = listing.segments.back();
+  ASSIGN_OR_RETURN(const std::shared_ptr<const env::File> file,
+                   files->Open(JoinPath(directory, FileName(end, kLogSuffix)),
+                               env::OpenMode::kRead));
+  ASSIGN_OR_RETURN(const int64_t size, file->Size());
+  BatchScan scan(file, 0, size);
+  while (true) {
+    const auto batch = scan.Next();
+    if (CodeOf(batch.status()) == ErrorCode::kCorruptRecord) break;
+    RETURN_IF_ERROR(batch.status());
+    // No checksum covers the offset.
+    if (!batch->has_value() || (*batch)->header.base_offset != end) break;
+    end = (*batch)->header.NextOffset();
+  }
+  return std::max(durable, end);
 }
 
 }  // namespace barnabas::log

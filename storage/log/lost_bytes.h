@@ -9,12 +9,22 @@
 #ifndef BARNABAS_STORAGE_LOG_LOST_BYTES_H_
 #define BARNABAS_STORAGE_LOG_LOST_BYTES_H_
 
+#include <string>
+
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "proto/types/offsets.h"
+#include "storage/env/file.h"
 #include "storage/log/recovery.h"
 
 namespace barnabas::log {
 
 absl::Status MarkLostBytes(const RecoveryOptions& options);
+
+// Returns an offset that the log reaches once it is prepared and opened, or 0
+// if it is known that it cannot be opened that way. It changes nothing.
+absl::StatusOr<Offset> RepairableEnd(env::FileSystem* files,
+                                     const std::string& directory);
 
 }  // namespace barnabas::log
 

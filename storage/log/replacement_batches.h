@@ -5,6 +5,9 @@
 // open log knows. Without its marker, a transaction would get the outcome of
 // the producer's next one on each replica that copies the log.
 //
+// Offsets that only another replica has get an empty batch with a wrong
+// checksum. They stay damaged, and the batches behind them can be found.
+//
 // Call NoteIntact for all intact batches of the log in order, and then Build.
 // One thread at a time; it does not access the disk.
 #ifndef BARNABAS_STORAGE_LOG_REPLACEMENT_BATCHES_H_
@@ -15,6 +18,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -54,32 +58,40 @@ class ReplacementBatches {
  public:
   // Both arguments describe the log at the end of the batches that are noted.
   ReplacementBatches(const std::vector<ProducerEntry>& producers,
-                     AbortedList aborted);
+                     const AbortedList& aborted);
 
   void NoteIntact(const record::BatchHeader& header);
 
-  // CORRUPT_LOG if the spans have no offset for a marker that is missing.
+  // The offsets in `kept` stay damaged. CORRUPT_LOG if the spans have no offset
+  // for a marker that is missing.
   absl::StatusOr<std::vector<Replacement>> Build(
-      const std::vector<DamagedSpan>& spans, const EpochHistory& epochs) const;
+      const std::vector<DamagedSpan>& spans,
+      const std::vector<OffsetRange>& kept, const EpochHistory& epochs) const;
 
  private:
   // A marker that has not been seen, and the offsets at which it can be.
   struct MissingMarker {
     record::Marker marker;
     OffsetRange offsets;
+    // Where the producer's next aborted or open transaction begins.
+    Offset next_first;
   };
 
+  // Returns the first offset of the transaction, unless it is a committed one.
+  std::optional<Offset> FirstIfUncommitted(const record::BatchHeader& header);
   record::Marker MarkerOf(ProducerId producer, ProducerEpoch epoch,
                           bool commit) const;
   absl::StatusOr<std::map<Offset, record::Marker>> PlaceMarkers(
-      const std::vector<DamagedSpan>& spans) const;
+      const std::vector<OffsetRange>& lost,
+      const std::vector<OffsetRange>& kept) const;
 
   // Constant after construction.
   std::map<ProducerId, ProducerEntry> producers_;
-  AbortedBatches aborted_;
 
-  // The abort markers that have not been seen, by offset.
-  std::map<Offset, record::Marker> aborts_;
+  // The first offsets of the aborted transactions whose markers have not been
+  // seen, by producer and marker. After a restore, a transaction may have a
+  // second entry, with an offset that now belongs to another batch.
+  std::map<std::pair<ProducerId, Offset>, Offset> aborts_;
   // The producers whose last batch belongs to a committed transaction.
   std::map<ProducerId, MissingMarker> awaited_commits_;
   // The commits whose producers have gone on without a marker.

@@ -52,17 +52,10 @@ absl::StatusOr<SetAsideEntry> ExamineEntry(env::FileSystem* files,
   return entry;
 }
 
-// A segment of an entry, and the position of the first batch that ends at or
-// after an offset.
-struct EntryPlace {
-  std::shared_ptr<Segment> segment;
-  int64_t position = 0;
-};
-
-absl::StatusOr<EntryPlace> FindInEntry(env::FileSystem* files,
-                                       const std::string& entry,
-                                       const std::vector<Offset>& bases,
-                                       Offset offset) {
+// Opens the segment of an entry to which `offset` belongs.
+absl::StatusOr<std::shared_ptr<Segment>> SegmentOfEntry(
+    env::FileSystem* files, const std::string& entry,
+    const std::vector<Offset>& bases, Offset offset) {
   const auto after = std::upper_bound(bases.begin(), bases.end(), offset);
   if (after == bases.begin())
     return MakeError(ErrorCode::kOffsetOutOfRange, "the entry begins later");
@@ -73,34 +66,40 @@ absl::StatusOr<EntryPlace> FindInEntry(env::FileSystem* files,
   segment->index().OpenSealed(TimeEntry{});
   segment->SetExtent(size,
                      after == bases.end() ? base.Plus(INT32_MAX) : *after);
-  ASSIGN_OR_RETURN(const int64_t position, segment->Locate(offset));
-  return EntryPlace{std::move(segment), position};
+  return segment;
 }
 
-// Returns the header of the batch at that place.
+// Returns the header of the first batch that ends at or after `offset`.
 absl::StatusOr<record::BatchHeader> HeaderInEntry(
     env::FileSystem* files, const std::string& entry,
     const std::vector<Offset>& bases, Offset offset) {
-  ASSIGN_OR_RETURN(const EntryPlace place,
-                   FindInEntry(files, entry, bases, offset));
-  return place.segment->HeaderAt(place.position);
+  ASSIGN_OR_RETURN(const std::shared_ptr<Segment> segment,
+                   SegmentOfEntry(files, entry, bases, offset));
+  ASSIGN_OR_RETURN(const int64_t position, segment->Locate(offset));
+  return segment->HeaderAt(position);
 }
 
 // Passes the batches from `from` on to `take`, until it returns false or a
 // batch is damaged, as one usually is. No checksum covers offsets and epochs,
-// so they get the checks of an open log.
-void ScanEntry(env::FileSystem* files, const std::string& entry,
-               const std::vector<Offset>& bases, const EpochHistory& epochs,
-               Offset from,
-               absl::FunctionRef<bool(const record::BatchView&)> take) {
+// so they get the checks of an open log. After damage, it returns the offset at
+// which the entry may have the next intact batch.
+std::optional<Offset> ScanEntry(
+    env::FileSystem* files, const std::string& entry,
+    const std::vector<Offset>& bases, const EpochHistory& epochs, Offset from,
+    absl::FunctionRef<bool(const record::BatchView&)> take) {
   const auto history = std::make_shared<const EpochHistory>(epochs);
   for (bool more = true; more;) {
-    const absl::StatusOr<EntryPlace> place =
-        FindInEntry(files, entry, bases, from);
-    if (!place.ok()) return;
-    const Segment& segment = *place->segment;
-    ReadCursor cursor{from, segment.base(), place->position};
-    int64_t position = place->position;
+    const absl::StatusOr<std::shared_ptr<Segment>> opened =
+        SegmentOfEntry(files, entry, bases, from);
+    if (!opened.ok()) {
+      const auto later = std::upper_bound(bases.begin(), bases.end(), from);
+      return later == bases.end() ? std::nullopt : std::optional(*later);
+    }
+    const Segment& segment = **opened;
+    const absl::StatusOr<int64_t> located = segment.Locate(from);
+    if (!located.ok()) return segment.ResumeAfter(from, std::nullopt);
+    int64_t position = *located;
+    ReadCursor cursor{from, segment.base(), position};
     const auto inspect = [&](const record::BatchView& batch) {
       position += batch.header.SizeBytes();
       // Only a later batch or segment can show that a gap is no damage.
@@ -112,24 +111,32 @@ void ScanEntry(env::FileSystem* files, const std::string& entry,
       return more;
     };
     const LogReader reader(
-        {.segments = std::make_shared<SegmentList>(SegmentList{place->segment}),
+        {.segments = std::make_shared<SegmentList>(SegmentList{*opened}),
          .start = segment.base(),
          .end = segment.next(),
          .epochs = history});
     const absl::StatusOr<CheckOutcome> checked = reader.CheckBatches(
         {.from = from, .bytes_max = INT32_MAX, .inspect = inspect}, &cursor);
-    if (!checked.ok() || !checked->damage.ok() || checked->bytes == 0) return;
+    if (!checked.ok() || !checked->damage.ok())
+      return segment.ResumeAfter(from, position);
+    if (checked->bytes == 0) break;
   }
+  return std::nullopt;
 }
 
-// Whether the entry has the last record of a log with `facts`. Its earlier
+// Whether the entry had the last record of a log with `facts`. Its earlier
 // records are then equal too.
-bool HasLastRecord(env::FileSystem* files, const std::string& entry,
-                   const std::vector<Offset>& bases,
+bool HadLastRecord(env::FileSystem* files, const std::string& entry,
+                   const std::vector<Offset>& bases, const EpochHistory& epochs,
                    const PartitionLog::Facts& facts) {
-  if (facts.last_epoch == kNoLeaderEpoch) return true;
+  const Offset last = facts.log_end.Plus(-1);
+  // The history also knows the epoch of a batch that is damaged or missing.
+  if (facts.last_epoch == kNoLeaderEpoch ||
+      epochs.EpochAt(last) == facts.last_epoch) {
+    return true;
+  }
   const absl::StatusOr<record::BatchHeader> header =
-      HeaderInEntry(files, entry, bases, facts.log_end.Plus(-1));
+      HeaderInEntry(files, entry, bases, last);
   return header.ok() && header->leader_epoch == facts.last_epoch;
 }
 
@@ -182,11 +189,11 @@ absl::StatusOr<int64_t> ContinueFrom(env::FileSystem* files,
   const PartitionLog::Facts facts = log->facts();
   ASSIGN_OR_RETURN(const LogFiles listing, ListLogFiles(files, entry));
   const std::optional<Compacted> compacted = ReadCompacted(files, entry);
+  ASSIGN_OR_RETURN(const EpochHistory epochs, ReadStoredEpochs(files, entry));
   if (!compacted.has_value() ||
-      !HasLastRecord(files, entry, listing.segments, facts)) {
+      !HadLastRecord(files, entry, listing.segments, epochs, facts)) {
     return 0;
   }
-  ASSIGN_OR_RETURN(const EpochHistory epochs, ReadStoredEpochs(files, entry));
   int64_t bytes = 0;
   absl::Status appended;
   const auto append = [&](const record::BatchView& batch) {
@@ -212,11 +219,21 @@ absl::StatusOr<BatchCopy> ReadEntry(env::FileSystem* files,
                                     OffsetRange range) {
   ASSIGN_OR_RETURN(const LogFiles listing, ListLogFiles(files, entry));
   BatchCopy copy{{range.begin, range.begin}};
-  // The receiver checks the epochs. The entry's history may lack the last ones.
-  ScanEntry(files, entry, listing.segments, EpochHistory(), range.begin,
-            [&](const record::BatchView& batch) {
-              return copy.Add(batch, range.end);
-            });
+  Offset from = range.begin;
+  const auto add = [&](const record::BatchView& batch) {
+    if (from == range.begin) return copy.Add(batch, range.end);
+    copy.offsets.end =
+        std::clamp(batch.header.base_offset, range.begin, range.end);
+    return false;
+  };
+  while (from < range.end) {
+    // The receiver checks the epochs. The entry's history may lack the last
+    // ones.
+    const std::optional<Offset> resume =
+        ScanEntry(files, entry, listing.segments, EpochHistory(), from, add);
+    if (!copy.offsets.Empty() || resume.value_or(from) <= from) break;
+    from = *resume;
+  }
   return copy;
 }
 

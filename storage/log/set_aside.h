@@ -43,7 +43,8 @@ absl::StatusOr<int64_t> ContinueFrom(env::FileSystem* files,
                                      const std::string& entry,
                                      PartitionLog* log);
 
-// Returns the first intact batches that `entry` has within `range`, if any.
+// Returns the intact batches that `entry` has at the beginning of `range`. If
+// there is none, the copy ends at the next intact batch in `range`, if any.
 absl::StatusOr<BatchCopy> ReadEntry(env::FileSystem* files,
                                     const std::string& entry,
                                     OffsetRange range);

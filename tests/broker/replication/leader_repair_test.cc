@@ -36,10 +36,19 @@ class LeaderRepairTest : public testing::Test {
     batch_bytes_ = std::ssize(cluster_.BytesOf(1)) / 6;
   }
 
+  std::string FirstSegment() const {
+    return "d/" + cluster_.key().ToString() + "/00000000000000000000.log";
+  }
   void Damage(int64_t batch, int64_t byte = kRecordByte, int32_t broker = 1) {
-    cluster_.FilesOf(broker)->FlipBits(
-        "d/" + cluster_.key().ToString() + "/00000000000000000000.log",
-        batch * batch_bytes_ + byte, 1);
+    cluster_.FilesOf(broker)->FlipBits(FirstSegment(),
+                                       batch * batch_bytes_ + byte, 1);
+  }
+  // No journal restores the files afterwards.
+  void StopLeader() {
+    cluster_.TableOf(1).Close([](bool complete) { EXPECT_TRUE(complete); });
+    cluster_.RunFor(absl::Seconds(1));
+    cluster_.Kill(1);
+    ASSERT_OK(cluster_.FilesOf(1)->RemoveFile("d/journal"));
   }
   bool IsIntact(int64_t batch) {
     return VerifyBatchesAt(*cluster_.PartitionOn(1), Offset(5 * batch), 1).ok();
@@ -136,10 +145,7 @@ TEST_F(LeaderRepairTest, DamageAfterTheElectionIsNotGivenUp) {
 }
 
 TEST_F(LeaderRepairTest, ALogThatDoesNotOpenKeepsItsIntactBatches) {
-  cluster_.TableOf(1).Close([](bool complete) { EXPECT_TRUE(complete); });
-  cluster_.RunFor(absl::Seconds(1));
-  cluster_.Kill(1);
-  ASSERT_OK(cluster_.FilesOf(1)->RemoveFile("d/journal"));
+  StopLeader();
   Damage(4, kMagicByte);
   cluster_.Start(1);
   cluster_.RunFor(absl::Seconds(1));
@@ -162,6 +168,64 @@ TEST_F(LeaderRepairTest, AnOldLogRestoresBatchesBehindALostOne) {
   cluster_.RunFor(absl::Seconds(10));
   ElectUnclean();
   EXPECT_THAT(BatchesOn(1), testing::ElementsAre(0, 2, 3, 4, 5));
+}
+
+TEST_F(LeaderRepairTest, AnOldLogRestoresBatchesBetweenItsOwnDamagedOnes) {
+  cluster_.Produce(1, 6);
+  StartFollower();
+  for (const int64_t batch : {1, 2, 3, 4, 5}) Damage(batch, kMagicByte);
+  for (const int64_t batch : {2, 4}) Damage(batch, kRecordByte, /*broker=*/2);
+  ASSERT_FALSE(VerifyBatchesAt(*cluster_.PartitionOn(2), Offset(10), 1).ok());
+  cluster_.RunFor(absl::Seconds(10));
+  ElectUnclean(absl::Minutes(1));
+  ASSERT_EQ(cluster_.state().isr.size(), 2u);
+  EXPECT_THAT(BatchesOn(1), testing::ElementsAre(0, 1, 3, 5, 6));
+  EXPECT_EQ(cluster_.BytesOf(2), cluster_.BytesOf(1));
+}
+
+TEST_F(LeaderRepairTest, WhatOnlyAFollowerHasStaysDamagedAfterARestart) {
+  const auto leader = cluster_.PartitionOn(1);
+  leader->loop()->PostAlways([leader] {
+    EXPECT_OK(leader->RunOnLog(
+        [](const PartitionSettings&, Offset, log::PartitionLog* log) {
+          return log->cleaning().RollActive(log::RollWhen::kAlways).status();
+        }));
+  });
+  cluster_.Produce(1, 6);
+  cluster_.RunFor(absl::Seconds(1));
+  StopLeader();
+  ASSERT_OK(cluster_.FilesOf(1)->RemoveFile(FirstSegment()));
+  cluster_.Start(1);
+  cluster_.RunFor(absl::Seconds(1));
+  ElectUnclean(absl::Seconds(1));
+  cluster_.Start(2);
+  const auto has_given_up = [this] { return IsIntact(3); };
+  for (int i = 0; i < 30'000 && !has_given_up(); ++i)
+    cluster_.RunFor(absl::Milliseconds(1));
+  ASSERT_TRUE(has_given_up());
+  ASSERT_EQ(cluster_.state().leader, BrokerId(1));
+  StopLeader();
+  cluster_.Start(1);
+  cluster_.Elect(1, {1});
+  cluster_.RunFor(absl::Seconds(15));
+  ASSERT_FALSE(IsIntact(0));
+  cluster_.RunFor(absl::Seconds(15));
+  EXPECT_THAT(BatchesOn(1), testing::ElementsAre(0, 1, 2, 6));
+  EXPECT_EQ(cluster_.BytesOf(2), cluster_.BytesOf(1));
+}
+
+TEST_F(LeaderRepairTest, ALogThatStillDoesNotOpenIsEmptiedByTheNextElection) {
+  StopLeader();
+  const std::string folder = "d/" + cluster_.key().ToString();
+  cluster_.FilesOf(1)->FlipBits(folder + "/partition.metadata", 25, 1);
+  cluster_.Start(1);
+  cluster_.Start(2);
+  cluster_.RunFor(absl::Seconds(1));
+  ElectUnclean();
+  EXPECT_FALSE(cluster_.PartitionOn(1)->Log().ok());
+  EXPECT_THAT(BatchesOn(2), testing::ElementsAre(0, 1, 2));
+  ElectUnclean();
+  EXPECT_OK(cluster_.PartitionOn(1)->Log());
 }
 
 TEST_F(LeaderRepairTest, NothingIsGivenUpWhileAFollowerCopiesTowardsIt) {

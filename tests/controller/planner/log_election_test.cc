@@ -452,6 +452,40 @@ TEST_F(LogElectionTest, AStalledLeaderStaysOnlyWithoutAWorkingFollower) {
   }
 }
 
+// Broker 1 is the only member, and its log does not open. Broker 2 is behind.
+class UnopenedLogElectionTest : public LogElectionTest {
+ protected:
+  UnopenedLogElectionTest() : LogElectionTest(image::kSafeguardsLevel) {
+    state_.elr.clear();
+    Report(1, {}, {0, 100}).set_condition(LogReport::CONDITION_MISSING);
+    Report(2, {{0, 50}});
+    Report(3, {});
+  }
+};
+
+TEST_F(UnopenedLogElectionTest, TheLongerLogLeadsOnlyOnRequest) {
+  reports_[1].set_repairable_end(100);
+  EXPECT_THAT(Elect(3600), HasSubstr("no running replica has them all"));
+  election_.forced = true;
+  EXPECT_EQ(Elect(), "isr 1, led by 1");
+  EXPECT_EQ(after_.loss.cause, RecordLoss::CAUSE_UNCLEAN_ELECTION);
+}
+
+TEST_F(UnopenedLogElectionTest, AnOpenLogOfTheSameLengthWins) {
+  reports_[1].set_repairable_end(50);
+  election_.forced = true;
+  EXPECT_EQ(Elect(), "isr 2, led by 2");
+}
+
+TEST_F(UnopenedLogElectionTest, AFollowerLeadsAfterAFailedRepair) {
+  state_.leader = BrokerId(1);
+  state_.loss = {state_.leader_epoch, RecordLoss::CAUSE_UNCLEAN_ELECTION, 1};
+  reports_.erase(2);
+  reports_.erase(3);
+  election_.forced = true;
+  EXPECT_EQ(Elect(), "isr 2, led by 2");
+}
+
 TEST(LostPartitionTest, AnUncleanElectionStartsItOnTheReplicaThatAMoveAdds) {
   for (const int32_t level :
        {image::kGroupsLevel, image::kLogComparisonLevel}) {

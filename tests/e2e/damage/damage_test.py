@@ -83,6 +83,7 @@ class DamageTest(unittest.TestCase):
         self.produce(address_of(replicas[0]))
 
     def produce(self, leader):
+        before = self.stored()
         # Each call stores exactly one batch.
         for first in range(0, RECORDS, BATCH):
             records = [{'value': base64.b64encode(value.encode()).decode()}
@@ -90,7 +91,7 @@ class DamageTest(unittest.TestCase):
             batch = {'topic': {'name': self.topic}, 'partition': 0,
                      'structured': {'records': records}}
             call(leader, 'Produce', {'batches': [batch]})
-        self.assertEqual(RECORDS, self.stored())
+        self.assertEqual(before + RECORDS, self.stored())
 
     def data_of(self, number):
         return pathlib.Path.home() / f'cluster/broker-{number}/data'
@@ -284,7 +285,7 @@ class DamageTest(unittest.TestCase):
         run('barnabas dev kill 101 --pause')
         try:
             prints(elect + ' --yes', 'gives up')
-            prints('cluster health', 'before broker 101 has looked for them')
+            prints('cluster health', 'wait for broker 101, which may have')
         finally:
             run('barnabas dev resume 101')
         wait_for('the repair', lambda: self.verify()[0] == 0, PATIENCE_S)
@@ -394,6 +395,27 @@ class DamageTest(unittest.TestCase):
         run(f'barnabas partition elect {self.topic}:0 --unclean --yes')
         wait_for('the repair', lambda: self.verify()[0] == 0, PATIENCE_S)
         self.assert_reads_all('-o start')
+        run(f"barnabas cluster confirm-loss 'topic {self.topic}' --yes")
+
+    def test_a_log_that_does_not_open_and_a_short_one_keep_all_they_have(self):
+        self.create((100, 101), '-c min.insync.replicas=1')
+        run(f'echo first | barnabas produce {self.topic}')
+        run('barnabas dev kill 101')
+        try:
+            wait_for('one replica', lambda: self.in_sync() == [100], PATIENCE_S)
+            self.produce(address_of(100))
+            run('barnabas dev kill 100')
+            self.segment_of(100).unlink()
+            run('barnabas dev resume 100')
+        finally:
+            run('barnabas dev resume 101')
+        elect = f'barnabas partition elect {self.topic}:0 --unclean'
+        wait_for('the advice', lambda: elect in run(
+            'barnabas cluster health', check=False).stdout, PATIENCE_S)
+        run(elect + ' --yes')
+        wait_for('the repair', lambda: self.verify()[0] == 0, PATIENCE_S)
+        self.assertEqual(['first'] + VALUES[300:],
+                         self.consume('-o start').stdout.split())
         run(f"barnabas cluster confirm-loss 'topic {self.topic}' --yes")
 
     def test_no_loss_is_accepted_while_other_replicas_have_the_records(self):

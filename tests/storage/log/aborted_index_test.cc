@@ -348,9 +348,9 @@ TEST_F(LogTransactionsTest, GivingUpDamagedMarkersChangesNoOutcome) {
   const std::unique_ptr<DamageScan> scan = cleaning.StartDamageScan();
   while (!scan->over()) ASSERT_OK(scan->Run());
   ASSERT_EQ(scan->spans().size(), 4u);
-  ASSERT_EQ(cleaning.StartDamageRemoval(*scan).value(), nullptr);
+  ASSERT_EQ(cleaning.StartDamageRemoval(*scan, {}).value(), nullptr);
   ASSERT_OK(Flush(log_.get()));
-  ASSERT_OK_AND_ASSIGN(const auto job, cleaning.StartDamageRemoval(*scan));
+  ASSERT_OK_AND_ASSIGN(const auto job, cleaning.StartDamageRemoval(*scan, {}));
   ASSERT_NE(job, nullptr);
   EXPECT_FALSE(cleaning.StartCompaction({.limit = End()}).ok());
   while (!cleaning.AdvanceCompaction(job.get(), job->Run()).value()) continue;
@@ -395,9 +395,10 @@ class LostSegmentTest
     const std::unique_ptr<DamageScan> scan = cleaning.StartDamageScan();
     while (!scan->over()) ASSERT_OK(scan->Run());
     if (scan->spans().empty() && log_->CheckFiles().ok()) return;
-    ASSERT_OK(cleaning.StartDamageRemoval(*scan));
+    ASSERT_OK(cleaning.StartDamageRemoval(*scan, {}));
     ASSERT_OK(Flush(log_.get()));
-    ASSERT_OK_AND_ASSIGN(const auto job, cleaning.StartDamageRemoval(*scan));
+    ASSERT_OK_AND_ASSIGN(const auto job,
+                         cleaning.StartDamageRemoval(*scan, {}));
     ASSERT_NE(job, nullptr);
     while (!cleaning.AdvanceCompaction(job.get(), job->Run()).value()) continue;
   }

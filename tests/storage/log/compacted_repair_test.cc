@@ -172,7 +172,7 @@ TEST_F(CompactedRepairTest, CompactionRemovesADeletedKeyThatACopyBringsBack) {
                           {{Offset(0), Offset(2)},
                            support::Stored(first, Offset(0), LeaderEpoch(0))})
           .status());
-  ASSERT_OK_AND_ASSIGN(auto job, cleaning.StartDamageRemoval(*scan()));
+  ASSERT_OK_AND_ASSIGN(auto job, cleaning.StartDamageRemoval(*scan(), {}));
   ASSERT_NE(job, nullptr);
   while (!cleaning.AdvanceCompaction(job.get(), job->Run()).value()) continue;
   job.reset();

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "storage/log/format.h"
+#include "storage/log/lost_bytes.h"
 #include "storage/log/lost_start.h"
 #include "storage/log/verify.h"
 #include "tests/storage/log/recovery_fixture.h"
@@ -103,6 +104,14 @@ TEST_F(MissingSegmentTest, LaterSegmentsStayIfTheDurablePointIsDamagedToo) {
   options.config.opens_damaged = true;
   ASSERT_OK_AND_ASSIGN(const auto log, PartitionLog::Open(options));
   EXPECT_EQ(log->facts().log_end, batches_.back().next);
+}
+
+TEST_F(MissingSegmentTest, TheRepairableEndNeedsTheEpochsButNoDurablePoint) {
+  LoseTwoSegments();
+  RemoveFilesWith(kDurablePointFileName);
+  EXPECT_EQ(RepairableEnd(&files_, "log").value(), batches_.back().next);
+  RemoveFilesWith(kEpochFileName);
+  EXPECT_EQ(RepairableEnd(&files_, "log").value(), Offset(0));
 }
 
 TEST_F(MissingSegmentTest, TheStartMovesPastTheLostRecordsOfTheStore) {
