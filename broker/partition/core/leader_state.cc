@@ -198,9 +198,11 @@ bool LeaderState::MustLeave(BrokerId broker, absl::Duration now) const {
   const std::optional<BrokerEpoch> live = LiveEpoch(broker);
   // The controller removes it, and refuses proposals that contain it.
   if (!live.has_value()) return true;
+  const absl::Duration absent_max =
+      std::min(options_.disconnected_max, options_.lag_max);
   const auto found = followers_.find(broker);
   if (found == followers_.end()) {
-    return IsBehind(nullptr) && now - begun_ > options_.disconnected_max;
+    return IsBehind(nullptr) && now - begun_ > absent_max;
   }
   const Follower& follower = found->second;
   if (follower.failed) return true;
@@ -211,9 +213,8 @@ bool LeaderState::MustLeave(BrokerId broker, absl::Duration now) const {
        follower.last_report->written < own_.written)) {
     return true;
   }
-  return follower.connected
-             ? now - follower.caught_up > options_.lag_max
-             : now - follower.disconnected > options_.disconnected_max;
+  return follower.connected ? now - follower.caught_up > options_.lag_max
+                            : now - follower.disconnected > absent_max;
 }
 
 bool LeaderState::MayJoin(BrokerId broker, Follower& follower,

@@ -266,6 +266,22 @@ TEST_F(LeaderStateTest, AMemberThatNeverConnectedLeavesIfItIsBehind) {
   EXPECT_EQ(Proposed(), Brokers{kLeader});
 }
 
+TEST_F(LeaderStateTest, ALongSessionTimeoutDoesNotExtendTheLagOfAMember) {
+  for (const bool was_connected : {false, true}) {
+    Lead({kLeader, kSecond});
+    state_->SetLimits(/*lag_max=*/absl::Seconds(2), absl::Minutes(1));
+    if (was_connected) {
+      Connect(kSecond);
+      Report(kSecond, 100, 100);
+      state_->OnFollowerGone(kSecond, /*failed=*/false, now_);
+    }
+    Own(110, 110);
+    EXPECT_EQ(Proposed(), Brokers());
+    now_ += absl::Seconds(3);
+    EXPECT_EQ(Proposed(), Brokers{kLeader}) << was_connected;
+  }
+}
+
 TEST_F(LeaderStateTest, AMemberThatCannotContinueLeavesAtOnce) {
   Lead({kLeader, kSecond});
   Connect(kSecond);
