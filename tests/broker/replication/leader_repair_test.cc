@@ -183,6 +183,33 @@ TEST_F(LeaderRepairTest, AnOldLogRestoresBatchesBetweenItsOwnDamagedOnes) {
   EXPECT_EQ(cluster_.BytesOf(2), cluster_.BytesOf(1));
 }
 
+TEST_F(LeaderRepairTest, NeitherALostHeaderNorAFullDiskEndsAnOldLog) {
+  StartFollower();
+  std::vector<int64_t> positions;
+  for (uint64_t ticket = 6; ticket < 9; ++ticket) {
+    positions.push_back(std::ssize(cluster_.BytesOf(1)));
+    cluster_.ProduceKeyed(1, ticket, "key", std::string(kMiB / 2, 'v'));
+    // The follower also writes its buffered batches to the segment.
+    cluster_.RunFor(absl::Minutes(2));
+  }
+  const std::string last_two = cluster_.BytesOf(1).substr(positions[1]);
+  Damage(0, positions[0] + kMagicByte);
+  Damage(0, positions[1] + kMagicByte);
+  Damage(0, positions[0] + kMagicByte, /*broker=*/2);
+  ASSERT_FALSE(VerifyBatchesAt(*cluster_.PartitionOn(2), Offset(30), 1).ok());
+  cluster_.RunFor(absl::Seconds(10));
+  ElectUnclean(absl::ZeroDuration());
+  for (int i = 0; i < 30'000 && cluster_.FactsOf(2).log_end < Offset(31); ++i)
+    cluster_.RunFor(absl::Milliseconds(1));
+  ASSERT_EQ(cluster_.FactsOf(2).log_end, Offset(31));
+  cluster_.FilesOf(2)->plan()->SetCapacity(0);
+  cluster_.RunFor(absl::Seconds(20));
+  cluster_.FilesOf(2)->plan()->Clear();
+  cluster_.RunFor(absl::Minutes(2));
+  ASSERT_EQ(cluster_.state().isr.size(), 2u);
+  EXPECT_TRUE(cluster_.BytesOf(1).ends_with(last_two));
+}
+
 TEST_F(LeaderRepairTest, WhatOnlyAFollowerHasStaysDamagedAfterARestart) {
   const auto leader = cluster_.PartitionOn(1);
   leader->loop()->PostAlways([leader] {
