@@ -111,6 +111,8 @@ void FollowerRole::Compare() {
                            : owner->ReadSetAside(range, attempt));
       copy->set_complete_end(read.offsets.end.value());
       copy->set_encoded(std::move(read.batches));
+      for (const auto& [first, producer] : log->producers().open())
+        (*copy->mutable_open_transactions())[first.value()] = producer.value();
       return absl::OkStatus();
     });
   }

@@ -134,14 +134,14 @@ void LeaderRepair::Scan(const std::shared_ptr<log::DamageScan>& scan) {
               });
 }
 
-void LeaderRepair::OnCopy(BrokerId follower, Offset log_end,
+void LeaderRepair::OnCopy(BrokerId follower, const replica::BlockedLog& blocked,
                           const log::BatchCopy& copy) {
   const Offset begin = copy.offsets.begin;
   const auto span = std::find_if(
       attempt_.spans.begin(), attempt_.spans.end(),
       [begin](const auto& each) { return each.offsets.Contains(begin); });
   if (attempt_.scan == nullptr || span == attempt_.spans.end()) return;
-  attempt_.answers.OnBlocked(follower, log_end);
+  attempt_.answers.OnBlocked(follower, blocked);
   if (copy.batches.empty())
     return attempt_.answers.OnNothing(follower, begin, copy.offsets.end);
   const absl::Status restored = partition_->RunOnLog(
@@ -181,11 +181,14 @@ void LeaderRepair::OnCopy(BrokerId follower, Offset log_end,
 }
 
 void LeaderRepair::BeginRemoval() {
+  const log::KeptElsewhere kept{attempt_.verdict.kept,
+                                attempt_.verdict.longest.end,
+                                attempt_.verdict.longest.open};
   std::shared_ptr<log::CompactionJob> job;
   const absl::Status begun = partition_->RunOnLog(
       [&](const PartitionSettings&, Offset, log::PartitionLog* log) {
-        ASSIGN_OR_RETURN(job, log->cleaning().StartDamageRemoval(
-                                  *attempt_.scan, attempt_.verdict.kept));
+        ASSIGN_OR_RETURN(
+            job, log->cleaning().StartDamageRemoval(*attempt_.scan, kept));
         return absl::OkStatus();
       });
   if (!begun.ok()) return Fail(begun);

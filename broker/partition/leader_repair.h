@@ -63,9 +63,10 @@ class LeaderRepair {
   void OnEpoch(bool gives_up);
   // Somebody has found the damage `why`.
   void OnDamage(const absl::Status& why, bool blocks_follower);
-  // A follower whose log agrees with this one, and ends at `log_end`, has
-  // answered what Wanted asked for. The copy is empty if it has nothing.
-  void OnCopy(BrokerId follower, Offset log_end, const log::BatchCopy& copy);
+  // A follower whose log agrees with this one has answered what Wanted asked
+  // for. The copy is empty if it has nothing.
+  void OnCopy(BrokerId follower, const replica::BlockedLog& blocked,
+              const log::BatchCopy& copy);
 
   // Returns damaged offsets. It prefers those above `after`, so that a follower
   // is asked for all of them in turn.

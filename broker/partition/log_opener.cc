@@ -56,13 +56,14 @@ absl::Status WithRepair(const absl::Status& why, const Partition& partition,
 
 void NoteRepairableEnd(const Partition& partition,
                        log::LogDirectory* directory) {
-  const absl::StatusOr<Offset> end =
-      directory->RepairableEndOf(partition.key());
+  const auto end = directory->RepairableEndOf(partition.key());
   LOG_IF(WARNING, !end.ok())
       << "An election counts the log of partition " << partition.key()
       << " as empty, because its end cannot be read: "
       << end.status().message();
-  partition.damage().set_repairable_end(end.value_or(Offset(0)));
+  partition.damage().SetRepairable(
+      end.ok() ? replica::CommitMark{.end = end->second, .epoch = end->first}
+               : replica::CommitMark());
 }
 
 }  // namespace
@@ -122,8 +123,8 @@ void LogOpener::OnFailed(const std::shared_ptr<Partition>& partition,
     PartitionDamage& damage = partition->damage();
     // The log may have won against a follower that has records.
     const bool repair_failed =
-        damage.gives_up() && damage.ElectableEnd() > Offset(0);
-    if (repair_failed) damage.set_repairable_end(Offset(0));
+        damage.gives_up() && damage.ElectableEnd().end > Offset(0);
+    if (repair_failed) damage.SetRepairable({});
     deps_.on_unusable({.key = partition->key(),
                        .why = why,
                        .damaged = true,

@@ -198,7 +198,11 @@ std::optional<internal::v1::LogReport> Partition::Report(
       now->log->facts().last_epoch > now->leadership.epoch) {
     report.set_condition(lost ? LogReport::CONDITION_MISSING
                               : LogReport::CONDITION_UNUSABLE);
-    if (lost) report.set_repairable_end(damage_.ElectableEnd().value());
+    const replica::CommitMark end = damage_.ElectableEnd();
+    if (lost && end.end > Offset(0)) {
+      report.mutable_repairable()->set_epoch(end.epoch.value());
+      report.mutable_repairable()->set_end(end.end.value());
+    }
     return report;
   }
   report.set_condition(IsDamaged() ? LogReport::CONDITION_DAMAGED

@@ -35,15 +35,21 @@ void PartitionDamage::ReportDamage(const UnusableLog& log,
       });
 }
 
-Offset PartitionDamage::ElectableEnd() const {
+void PartitionDamage::SetRepairable(replica::CommitMark end) {
+  absl::MutexLock lock(&mutex_);
+  repairable_ = end;
+}
+
+replica::CommitMark PartitionDamage::ElectableEnd() const {
   // A follower of a compacted log may have to begin again, and would drop its
   // old keys. A follower of a tiered log downloads what it lacks when it leads.
   if (!partition_->HasOtherReplicas() ||
       partition_->settings().log.compaction.enabled ||
       partition_->remote().end > Offset(0)) {
-    return Offset(0);
+    return {};
   }
-  return Offset(repairable_end_);
+  absl::MutexLock lock(&mutex_);
+  return repairable_;
 }
 
 void PartitionDamage::ReportRepair(const absl::Status& result) {

@@ -12,8 +12,10 @@
 #include <functional>
 #include <utility>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
+#include "broker/partition/core/removal_rules.h"
 #include "broker/partition/leader_repair.h"
 #include "proto/types/offsets.h"
 #include "proto/types/topic_partition.h"
@@ -69,9 +71,9 @@ class PartitionDamage {
   bool gives_up() const { return gives_up_; }
   void set_gives_up(bool gives_up) { gives_up_ = gives_up; }
   // For a log that is too damaged to open; see log::RepairableEnd.
-  void set_repairable_end(Offset end) { repairable_end_ = end.value(); }
+  void SetRepairable(replica::CommitMark end);
   // The end with which that log stands against the logs of followers, or 0.
-  Offset ElectableEnd() const;
+  replica::CommitMark ElectableEnd() const;
   LeaderRepair* repair() { return &repair_; }
 
  private:
@@ -83,12 +85,12 @@ class PartitionDamage {
 
   // Keeps the reports of damage and repairs in the order in which they change
   // `damaged_`. It is held while `on_unusable_` runs.
-  absl::Mutex mutex_;
+  mutable absl::Mutex mutex_;
   std::atomic<bool> damaged_ = false;
   std::atomic<bool> gives_up_ = false;
   std::atomic<int64_t> blocked_at_ = 0;
   std::atomic<int64_t> repairs_ = 0;
-  std::atomic<int64_t> repairable_end_ = 0;
+  replica::CommitMark repairable_ ABSL_GUARDED_BY(mutex_);
   LeaderRepair repair_;
 };
 

@@ -89,10 +89,11 @@ bool ReplicaRepair::Continue(const TopicPartition& key, Replica& replica) {
   const bool compares = image::ComparesLogs(image_);
   if (compares && !state->HasLeader()) return false;
   // After a failed repair, an empty log would make the followers drop their
-  // records. Only another election permits that.
+  // records. The leader asks for another comparison of the logs instead.
+  const bool steps_down = replica.failed_epoch == state->leader_epoch;
   const bool given_up =
       leads && log.lost && state->loss.epoch == state->leader_epoch &&
-      replica.failed_epoch != state->leader_epoch &&
+      !steps_down &&
       state->loss.cause == internal::v1::RecordLoss::CAUSE_UNCLEAN_ELECTION;
   // The leader may have proposed that a replica with an open log joins. The
   // change that follows the report makes that proposal fail.
@@ -120,19 +121,20 @@ bool ReplicaRepair::Continue(const TopicPartition& key, Replica& replica) {
   if (replica.told != state->partition_epoch) {
     replica.told = state->partition_epoch;
     replica.first_told = replica.first_told.value_or(state->partition_epoch);
-    Tell(key, *state);
+    Tell(key, *state, steps_down);
   }
   return false;
 }
 
 void ReplicaRepair::Tell(const TopicPartition& key,
-                         const image::PartitionState& state) {
+                         const image::PartitionState& state, bool steps_down) {
   internal::v1::PartitionProposal proposal;
   proposal.set_topic_id(key.topic.ToString());
   proposal.set_partition(key.partition.value());
   proposal.set_leader_epoch(state.leader_epoch.value());
   proposal.set_partition_epoch(state.partition_epoch.value());
-  proposal.set_log_lost(true);
+  proposal.set_log_lost(!steps_down);
+  proposal.set_refuses_leader(steps_down);
   deps_.reporter->Propose(
       std::move(proposal),
       [this, key, self = lifetime_.Watch(), control = deps_.control,

@@ -89,7 +89,8 @@ class ReplicaRepair {
 
   // Takes the next step. Returns whether the replica is done.
   bool Continue(const TopicPartition& key, Replica& replica);
-  void Tell(const TopicPartition& key, const image::PartitionState& state);
+  void Tell(const TopicPartition& key, const image::PartitionState& state,
+            bool steps_down);
   // Publishes the troubles, and the number of damaged logs that are not being
   // copied again yet.
   void Publish();

@@ -111,9 +111,11 @@ void ExchangeCopies(const std::shared_ptr<Partition>& partition,
       if (!partition->Serve(LeaderEpoch(start.leader_epoch())).ok()) return;
       const internal::v1::WantedBatches& copy = start.copy();
       const Offset end(std::max(copy.begin(), copy.complete_end()));
+      replica::BlockedLog log{.end = Offset(start.log_end())};
+      for (const auto& [first, producer] : copy.open_transactions())
+        log.open.emplace(first, producer);
       partition->damage().repair()->OnCopy(
-          follower, Offset(start.log_end()),
-          {{Offset(copy.begin()), end}, copy.encoded()});
+          follower, log, {{Offset(copy.begin()), end}, copy.encoded()});
     });
   }
   const std::optional<OffsetRange> wanted =

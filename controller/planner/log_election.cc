@@ -302,16 +302,18 @@ class Comparison {
             image::kSafeguardsLevel)
       return nullptr;
     const ReplicaLog* longest = nullptr;
-    int64_t end = 0;
-    for (const ReplicaLog* log : usable_)
-      end = std::max(end, log->report->log_end());
     for (const ReplicaLog& log : election_.logs) {
-      if (!log.live || !IsMember(log.broker) || IsRestored(&log) ||
-          log.report->repairable_end() <= end) {
-        continue;
+      const EpochEnd& end = log.report->repairable();
+      // The end of a log with an older epoch may never have been committed.
+      const auto is_shorter = [&end](const ReplicaLog* other) {
+        return other->report->log_end() < end.end() ||
+               LastEpochOf(*other->report) < end.epoch();
+      };
+      if (log.live && IsMember(log.broker) && !IsRestored(&log) &&
+          end.end() > (longest ? longest->report->repairable().end() : 0) &&
+          std::all_of(usable_.begin(), usable_.end(), is_shorter)) {
+        longest = &log;
       }
-      longest = &log;
-      end = log.report->repairable_end();
     }
     return longest;
   }
@@ -475,16 +477,7 @@ class Comparison {
   }
 
   absl::Status ElectWithoutLog(image::PartitionState& after) const {
-    std::vector<BrokerId> candidates = state_.replicas;
-    // An unclean election has tried this leader. Its followers do not report
-    // their logs while it leads.
-    if (state_.HasLeader() && state_.loss.epoch == state_.leader_epoch &&
-        state_.loss.cause == RecordLoss::CAUSE_UNCLEAN_ELECTION) {
-      std::stable_partition(
-          candidates.begin(), candidates.end(),
-          [this](BrokerId id) { return id != state_.leader; });
-    }
-    for (const BrokerId id : candidates) {
+    for (const BrokerId id : state_.replicas) {
       if (!IsLive(image_, id)) continue;
       const ReplicaLog* const log = Find(id);
       // The broker begins an empty log, unless its disk fails.

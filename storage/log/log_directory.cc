@@ -151,7 +151,7 @@ class DiskLogDirectory final : public LogDirectory {
                               needed);
   }
   absl::Status ShortenSetAside(const FindLog& find) override;
-  absl::StatusOr<Offset> RepairableEndOf(
+  absl::StatusOr<std::pair<LeaderEpoch, Offset>> RepairableEndOf(
       const TopicPartition& partition) override {
     return RepairableEnd(options_.files, PathOf(partition.ToString()));
   }

@@ -135,7 +135,7 @@ class LogDirectory {
   virtual absl::Status ShortenSetAside(const FindLog& find) = 0;
 
   // Calls RepairableEnd (lost_bytes.h) for a log that is too damaged to open.
-  virtual absl::StatusOr<Offset> RepairableEndOf(
+  virtual absl::StatusOr<std::pair<LeaderEpoch, Offset>> RepairableEndOf(
       const TopicPartition& partition) = 0;
 
   // Removes a partition after a committed record has deleted it. Its log must

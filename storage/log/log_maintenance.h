@@ -28,7 +28,6 @@
 #include <memory>
 #include <optional>
 #include <string_view>
-#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -44,6 +43,7 @@ namespace barnabas::log {
 struct BatchCopy;
 class DamageScan;
 struct DamagedSpan;
+struct KeptElsewhere;
 struct KeptRange;
 class LogPrefix;
 
@@ -111,11 +111,11 @@ class LogMaintenance {
   virtual absl::StatusOr<DamagedSpan> RestoreBatches(const DamagedSpan& span,
                                                      const BatchCopy& copy) = 0;
   // Returns a job that gives up the spans of a complete scan, which must have
-  // one. The offsets in `kept` stay damaged; these ranges are ordered. Run the
-  // job like a compaction. It is null until the damaged segments are closed and
-  // synced, and while another job exists: call again then.
+  // one. The offsets in `kept` stay damaged. Run the job like a compaction. It
+  // is null until the damaged segments are closed and synced, and while another
+  // job exists: call again then.
   virtual absl::StatusOr<std::unique_ptr<CompactionJob>> StartDamageRemoval(
-      const DamageScan& scan, const std::vector<OffsetRange>& kept) = 0;
+      const DamageScan& scan, const KeptElsewhere& kept) = 0;
 
   // Closes the active segment unless it is empty. Returns the offset below
   // which all segments are closed; they can be compacted when they are durable.

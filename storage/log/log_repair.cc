@@ -99,6 +99,11 @@ absl::StatusOr<DamagedSpan> SegmentedLog::RestoreBatches(
         EpochAt(header.LastOffset()) != header.leader_epoch) {
       return CopyDoesNotFit(span);
     }
+    // Recovery may have guessed the outcomes of the transactions in the damage.
+    if (header.InTransaction() && options_.config.opens_damaged &&
+        header.base_offset < recovery().end) {
+      return CopyDoesNotFit(span);
+    }
     rest.offsets.begin = header.NextOffset();
     rest.position += header.SizeBytes();
     rest.size -= header.SizeBytes();
@@ -131,7 +136,7 @@ absl::StatusOr<DamagedSpan> SegmentedLog::RestoreBatches(
 }
 
 absl::StatusOr<std::unique_ptr<CompactionJob>> SegmentedLog::StartDamageRemoval(
-    const DamageScan& scan, const std::vector<OffsetRange>& kept) {
+    const DamageScan& scan, const KeptElsewhere& kept) {
   RETURN_IF_ERROR(shut_);
   std::vector<DamagedSpan> spans = scan.spans();
   for (const std::shared_ptr<Segment>& segment : Segments()) {

@@ -16,6 +16,7 @@
 #include "storage/log/batch_scan.h"
 #include "storage/log/batch_walk.h"
 #include "storage/log/durable_point.h"
+#include "storage/log/epoch_history.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/log_files.h"
@@ -182,18 +183,10 @@ absl::Status LostBytes::Extend(Offset base, int64_t size) {
   return file->Sync();
 }
 
-}  // namespace
-
-absl::Status MarkLostBytes(const RecoveryOptions& options) {
-  return LostBytes(options).Mark();
-}
-
-absl::StatusOr<Offset> RepairableEnd(env::FileSystem* files,
-                                     const std::string& directory) {
-  ASSIGN_OR_RETURN(const std::optional<Offset> first,
-                   StartOfStoredEpochs(files, directory));
-  // Damaged batches cannot be replaced without their epochs.
-  if (!first.has_value()) return Offset(0);
+// Returns the end of the durable point or of the last segment's intact batches,
+// whichever is higher.
+absl::StatusOr<Offset> KnownEnd(env::FileSystem* files,
+                                const std::string& directory) {
   const auto point = DurablePointFile::Read(files, directory);
   if (CodeOf(point.status()) != ErrorCode::kCorruptLog)
     RETURN_IF_ERROR(point.status());
@@ -216,6 +209,23 @@ absl::StatusOr<Offset> RepairableEnd(env::FileSystem* files,
     end = (*batch)->header.NextOffset();
   }
   return std::max(durable, end);
+}
+
+}  // namespace
+
+absl::Status MarkLostBytes(const RecoveryOptions& options) {
+  return LostBytes(options).Mark();
+}
+
+absl::StatusOr<std::pair<LeaderEpoch, Offset>> RepairableEnd(
+    env::FileSystem* files, const std::string& directory) {
+  ASSIGN_OR_RETURN(const EpochHistory epochs,
+                   ReadStoredEpochs(files, directory));
+  ASSIGN_OR_RETURN(const Offset end, KnownEnd(files, directory));
+  // Damaged batches cannot be replaced without their epochs.
+  const std::optional<LeaderEpoch> epoch = epochs.EpochAt(end.Plus(-1));
+  if (!epoch.has_value()) return std::pair(kNoLeaderEpoch, Offset(0));
+  return std::pair(*epoch, end);
 }
 
 }  // namespace barnabas::log

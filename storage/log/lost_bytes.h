@@ -10,6 +10,7 @@
 #define BARNABAS_STORAGE_LOG_LOST_BYTES_H_
 
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -21,10 +22,11 @@ namespace barnabas::log {
 
 absl::Status MarkLostBytes(const RecoveryOptions& options);
 
-// Returns an offset that the log reaches once it is prepared and opened, or 0
-// if it is known that it cannot be opened that way. It changes nothing.
-absl::StatusOr<Offset> RepairableEnd(env::FileSystem* files,
-                                     const std::string& directory);
+// Returns an offset that the log reaches once it is prepared and opened, and
+// the epoch of the record before it. The offset is 0 if it is known that the
+// log cannot be opened that way. It changes nothing.
+absl::StatusOr<std::pair<LeaderEpoch, Offset>> RepairableEnd(
+    env::FileSystem* files, const std::string& directory);
 
 }  // namespace barnabas::log
 

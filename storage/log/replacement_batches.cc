@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -15,6 +16,9 @@ namespace barnabas::log {
 namespace {
 
 constexpr Offset kNoEnd(std::numeric_limits<int64_t>::max());
+// A marker ends a transaction whatever its epoch is, and the lowest epoch
+// fences no later batch.
+constexpr ProducerEpoch kAnyEpoch(0);
 
 // Returns the first of the ordered `ranges` that ends after `offset`, or an
 // empty range behind all offsets.
@@ -112,12 +116,13 @@ std::string BuildEmptyBatch(OffsetRange offsets, LeaderEpoch epoch,
 }
 
 ReplacementBatches::ReplacementBatches(
-    const std::vector<ProducerEntry>& producers, const AbortedList& aborted) {
+    const std::vector<ProducerEntry>& producers, AbortedList aborted) {
   for (const ProducerEntry& entry : producers) {
     if (IsTransactionalProducer(entry.id)) producers_[entry.id] = entry;
   }
   for (const AbortedTransaction& each : aborted)
     aborts_[{each.producer, each.marker}] = each.first;
+  aborted_ = AbortedBatches(std::move(aborted));
 }
 
 record::Marker ReplacementBatches::MarkerOf(ProducerId producer,
@@ -131,15 +136,18 @@ record::Marker ReplacementBatches::MarkerOf(ProducerId producer,
           commit};
 }
 
+Offset ReplacementBatches::OpenFrom(ProducerId producer) const {
+  const auto entry = producers_.find(producer);
+  return entry != producers_.end() && entry->second.IsOpen()
+             ? Offset(entry->second.transaction_first_offset)
+             : kNoEnd;
+}
+
 std::optional<Offset> ReplacementBatches::FirstIfUncommitted(
     const record::BatchHeader& header) {
   const ProducerId producer = header.producer_id;
   const Offset offset = header.base_offset;
-  const auto entry = producers_.find(producer);
-  if (entry != producers_.end() && entry->second.IsOpen() &&
-      offset >= Offset(entry->second.transaction_first_offset)) {
-    return Offset(entry->second.transaction_first_offset);
-  }
+  if (offset >= OpenFrom(producer)) return OpenFrom(producer);
   const auto covers = [&](auto abort) {
     return abort != aborts_.end() && abort->first.first == producer &&
            abort->second <= offset;
@@ -165,62 +173,83 @@ void ReplacementBatches::NoteIntact(const record::BatchHeader& header) {
     awaited.mapped().next_first = *first;
     lost_commits_.push_back(awaited.mapped());
   } else if (!header.IsMarker() && header.record_count > 0) {
-    const auto entry = producers_.find(producer);
-    const bool open = entry != producers_.end() && entry->second.IsOpen();
     // If the marker between two committed transactions is lost, the marker of
     // the second one commits both.
     awaited_commits_[producer] = {
         MarkerOf(producer, header.producer_epoch, /*commit=*/true),
         {header.NextOffset(), kNoEnd},
-        open ? Offset(entry->second.transaction_first_offset) : kNoEnd};
+        OpenFrom(producer)};
   } else if (!header.IsMarker()) {
     awaited_commits_.insert(std::move(awaited));
   }
 }
 
-absl::StatusOr<std::map<Offset, record::Marker>>
-ReplacementBatches::PlaceMarkers(const std::vector<OffsetRange>& lost,
-                                 const std::vector<OffsetRange>& kept) const {
-  std::vector<MissingMarker> commits = lost_commits_;
+std::vector<ReplacementBatches::MissingMarker> ReplacementBatches::Unplaced(
+    const std::vector<OffsetRange>& lost, const KeptElsewhere& kept) const {
+  std::vector<MissingMarker> markers = lost_commits_;
   for (const auto& [producer, commit] : awaited_commits_)
-    commits.push_back(commit);
-  const auto may_be_kept = [&kept](const MissingMarker& commit) {
-    return RangeFrom(kept, commit.offsets.begin).begin < commit.offsets.end;
-  };
+    markers.push_back(commit);
   // A commit must also precede the next lost abort of its producer.
-  for (MissingMarker& commit : commits) {
+  for (MissingMarker& commit : markers) {
     const ProducerId producer = commit.marker.producer;
     const auto abort = aborts_.lower_bound({producer, commit.offsets.begin});
     if (abort == aborts_.end() || abort->first.first != producer) continue;
     commit.offsets.end = std::min(commit.offsets.end, abort->first.second);
     commit.next_first = std::min(commit.next_first, abort->second);
   }
-  // In this order, no marker takes the only possible offset of another one.
-  std::stable_sort(commits.begin(), commits.end(),
-                   [&](const MissingMarker& a, const MissingMarker& b) {
-                     return std::pair(may_be_kept(a), a.offsets.end) <
-                            std::pair(may_be_kept(b), b.offsets.end);
-                   });
-  // A marker ends a transaction whatever its epoch is, and the lowest epoch
-  // fences no later batch.
-  std::map<Offset, record::Marker> markers;
-  for (const auto& [abort, first] : aborts_) {
-    markers[abort.second] =
-        MarkerOf(abort.first, ProducerEpoch(0), /*commit=*/false);
+  const OffsetRange after = RangeFrom(lost, kept.end);
+  if (kept.offsets.empty() || !after.Contains(kept.end)) return markers;
+  std::set<ProducerId> unknown;
+  for (const auto& [first, producer] : kept.open) {
+    // An abort before that replica's end is a guess of recovery.
+    const bool committed = !RangeFrom(kept.offsets, first).Contains(first) &&
+                           !aborted_.Contains(producer, first);
+    if (!committed && !aborted_.Contains(producer, kept.end) &&
+        OpenFrom(producer) >= kept.end) {
+      unknown.insert(producer);
+    }
   }
-  for (const MissingMarker& commit : commits) {
-    OffsetRange wanted = commit.offsets;
+  std::erase_if(markers, [&](const MissingMarker& commit) {
+    return unknown.contains(commit.marker.producer) &&
+           commit.offsets.begin <= kept.end;
+  });
+  for (const ProducerId producer : unknown) {
+    markers.push_back(
+        {MarkerOf(producer, kAnyEpoch, /*commit=*/false), after, kNoEnd});
+  }
+  return markers;
+}
+
+absl::StatusOr<std::map<Offset, record::Marker>>
+ReplacementBatches::PlaceMarkers(const std::vector<OffsetRange>& lost,
+                                 const KeptElsewhere& kept) const {
+  // Whether the marker may never have been at a lost offset.
+  const auto is_optional = [&kept](const MissingMarker& each) {
+    return !each.marker.commit ||
+           RangeFrom(kept.offsets, each.offsets.begin).begin < each.offsets.end;
+  };
+  std::vector<MissingMarker> unplaced = Unplaced(lost, kept);
+  // In this order, no marker takes the only possible offset of another one.
+  std::stable_sort(unplaced.begin(), unplaced.end(),
+                   [&](const MissingMarker& a, const MissingMarker& b) {
+                     return std::pair(is_optional(a), a.offsets.end) <
+                            std::pair(is_optional(b), b.offsets.end);
+                   });
+  std::map<Offset, record::Marker> markers;
+  for (const auto& [abort, first] : aborts_)
+    markers[abort.second] = MarkerOf(abort.first, kAnyEpoch, /*commit=*/false);
+  for (const MissingMarker& each : unplaced) {
+    OffsetRange wanted = each.offsets;
     // The other replica may have batches of the next transaction.
-    if (may_be_kept(commit))
-      wanted.end = std::min(wanted.end, commit.next_first);
+    if (is_optional(each)) wanted.end = std::min(wanted.end, each.next_first);
     const std::optional<Offset> offset = FreeLostOffset(lost, wanted, markers);
     if (offset.has_value()) {
-      markers[*offset] = commit.marker;
-    } else if (!may_be_kept(commit)) {
+      markers[*offset] = each.marker;
+    } else if (!is_optional(each)) {
       return MakeError(
           ErrorCode::kCorruptLog,
           absl::StrCat("the transaction before offset ",
-                       commit.offsets.begin.value(),
+                       each.offsets.begin.value(),
                        " has no marker, and no damaged batch can have had it"),
           "restore the whole data directory from a copy");
     }
@@ -229,14 +258,16 @@ ReplacementBatches::PlaceMarkers(const std::vector<OffsetRange>& lost,
 }
 
 absl::StatusOr<std::vector<Replacement>> ReplacementBatches::Build(
-    const std::vector<DamagedSpan>& spans, const std::vector<OffsetRange>& kept,
+    const std::vector<DamagedSpan>& spans, const KeptElsewhere& kept,
     const EpochHistory& epochs) const {
   ASSIGN_OR_RETURN(const auto markers,
-                   PlaceMarkers(LostOffsets(spans, kept), kept));
+                   PlaceMarkers(LostOffsets(spans, kept.offsets), kept));
   std::vector<Replacement> replacements;
   replacements.reserve(spans.size());
-  for (const DamagedSpan& span : spans)
-    replacements.push_back({span, BatchesFor(span, kept, epochs, markers)});
+  for (const DamagedSpan& span : spans) {
+    replacements.push_back(
+        {span, BatchesFor(span, kept.offsets, epochs, markers)});
+  }
   return replacements;
 }
 

@@ -6,7 +6,9 @@
 // the producer's next one on each replica that copies the log.
 //
 // Offsets that only another replica has get an empty batch with a wrong
-// checksum. They stay damaged, and the batches behind them can be found.
+// checksum. They stay damaged, and the batches behind them can be found. If a
+// transaction begins there and is still open where that replica ends, its
+// outcome may be lost, so it gets an abort.
 //
 // Call NoteIntact for all intact batches of the log in order, and then Build.
 // One thread at a time; it does not access the disk.
@@ -45,6 +47,16 @@ struct DamagedSpan {
   std::optional<Offset> claimed_begin = std::nullopt;
 };
 
+// Damaged offsets that another replica has.
+struct KeptElsewhere {
+  // Ordered by offset.
+  std::vector<OffsetRange> offsets = {};
+  // The end of that replica's log, and the producers of the transactions that
+  // are open there, by first offset.
+  Offset end = kNoOffset;
+  std::map<Offset, ProducerId> open = {};
+};
+
 struct Replacement {
   DamagedSpan span;
   std::vector<std::string> batches;
@@ -58,15 +70,15 @@ class ReplacementBatches {
  public:
   // Both arguments describe the log at the end of the batches that are noted.
   ReplacementBatches(const std::vector<ProducerEntry>& producers,
-                     const AbortedList& aborted);
+                     AbortedList aborted);
 
   void NoteIntact(const record::BatchHeader& header);
 
   // The offsets in `kept` stay damaged. CORRUPT_LOG if the spans have no offset
   // for a marker that is missing.
   absl::StatusOr<std::vector<Replacement>> Build(
-      const std::vector<DamagedSpan>& spans,
-      const std::vector<OffsetRange>& kept, const EpochHistory& epochs) const;
+      const std::vector<DamagedSpan>& spans, const KeptElsewhere& kept,
+      const EpochHistory& epochs) const;
 
  private:
   // A marker that has not been seen, and the offsets at which it can be.
@@ -77,16 +89,22 @@ class ReplacementBatches {
     Offset next_first;
   };
 
+  // Returns the first offset of the producer's open transaction, or the highest
+  // offset if it has none.
+  Offset OpenFrom(ProducerId producer) const;
+  // Returns the markers whose exact offsets are not known.
+  std::vector<MissingMarker> Unplaced(const std::vector<OffsetRange>& lost,
+                                      const KeptElsewhere& kept) const;
   // Returns the first offset of the transaction, unless it is a committed one.
   std::optional<Offset> FirstIfUncommitted(const record::BatchHeader& header);
   record::Marker MarkerOf(ProducerId producer, ProducerEpoch epoch,
                           bool commit) const;
   absl::StatusOr<std::map<Offset, record::Marker>> PlaceMarkers(
-      const std::vector<OffsetRange>& lost,
-      const std::vector<OffsetRange>& kept) const;
+      const std::vector<OffsetRange>& lost, const KeptElsewhere& kept) const;
 
   // Constant after construction.
   std::map<ProducerId, ProducerEntry> producers_;
+  AbortedBatches aborted_;
 
   // The first offsets of the aborted transactions whose markers have not been
   // seen, by producer and marker. After a restore, a transaction may have a

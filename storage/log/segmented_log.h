@@ -106,7 +106,7 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   absl::StatusOr<DamagedSpan> RestoreBatches(const DamagedSpan& span,
                                              const BatchCopy& copy) override;
   absl::StatusOr<std::unique_ptr<CompactionJob>> StartDamageRemoval(
-      const DamageScan& scan, const std::vector<OffsetRange>& kept) override;
+      const DamageScan& scan, const KeptElsewhere& kept) override;
   absl::StatusOr<Offset> RollActive(RollWhen when) override;
   void RewriteAbortedFiles(Offset from) override;
   absl::AnyInvocable<void()> TakeDeleted() override;

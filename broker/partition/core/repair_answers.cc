@@ -4,8 +4,8 @@
 
 namespace barnabas::replica {
 
-void RepairAnswers::OnBlocked(BrokerId follower, Offset log_end) {
-  followers_[follower].log_end = log_end;
+void RepairAnswers::OnBlocked(BrokerId follower, const BlockedLog& log) {
+  followers_[follower].log = log;
 }
 
 void RepairAnswers::OnNothing(BrokerId follower, Offset begin, Offset resume) {
@@ -27,16 +27,17 @@ const RepairAnswers::Answer* RepairAnswers::Follower::AnswerAt(
                                                                     : nullptr;
 }
 
-Offset RepairAnswers::LongestLog() const {
-  Offset longest = kNoOffset;
-  for (const auto& [id, follower] : followers_)
-    longest = std::max(longest, follower.log_end);
+BlockedLog RepairAnswers::LongestLog() const {
+  BlockedLog longest;
+  for (const auto& [id, follower] : followers_) {
+    if (follower.log.end > longest.end) longest = follower.log;
+  }
   return longest;
 }
 
 std::vector<OffsetRange> RepairAnswers::Questions(
     const std::vector<DamagedRange>& damage) const {
-  const Offset longest = LongestLog();
+  const Offset longest = LongestLog().end;
   std::vector<OffsetRange> questions;
   for (const auto& [offsets, claimed_begin] : damage) {
     if (offsets.Empty()) continue;
@@ -59,7 +60,7 @@ OffsetRange RepairAnswers::LostPart(OffsetRange range, Offset longest) const {
     if (answer == nullptr) return {lost.begin, lost.begin};
     if (answer->resume > lost.begin) {
       lost.end = std::min(lost.end, *answer->resume);
-    } else if (!answer->resume.has_value() && longest < range.begin) {
+    } else if (!answer->resume.has_value() && follower.log.end < lost.begin) {
       // The follower may append its copy when it gets here.
       return {lost.begin, lost.begin};
     }
@@ -67,12 +68,32 @@ OffsetRange RepairAnswers::LostPart(OffsetRange range, Offset longest) const {
   return lost;
 }
 
+std::vector<BrokerId> RepairAnswers::Holders(Offset longest) const {
+  std::vector<BrokerId> holders;
+  for (const auto& [id, follower] : followers_) {
+    const Answer* const answer = follower.AnswerAt(longest);
+    if (answer != nullptr && !answer->resume.has_value()) {
+      holders.insert(holders.begin(), id);
+    } else if (follower.log.end == longest) {
+      holders.push_back(id);
+    }
+  }
+  return holders;
+}
+
 RepairAnswers::Verdict RepairAnswers::Judge(
     const std::vector<DamagedRange>& damage) const {
   Verdict verdict;
-  const Offset longest = LongestLog();
+  verdict.longest = LongestLog();
+  const Offset longest = verdict.longest.end;
   for (const DamagedRange& range : damage) {
-    const OffsetRange lost = LostPart(range.offsets, longest);
+    // Only a follower knows which transactions are open after its batches, so
+    // later offsets wait until it is blocked there.
+    const bool waits =
+        !verdict.kept.empty() && verdict.kept.back().end > longest;
+    const OffsetRange lost =
+        waits ? OffsetRange{range.offsets.end, range.offsets.end}
+              : LostPart(range.offsets, longest);
     if (!lost.Empty()) verdict.lost.push_back(lost);
     for (const OffsetRange kept : {OffsetRange{range.offsets.begin, lost.begin},
                                    OffsetRange{lost.end, range.offsets.end}}) {
@@ -87,11 +108,8 @@ RepairAnswers::Verdict RepairAnswers::Judge(
     if (std::any_of(questions.begin(), questions.end(), is_open))
       verdict.awaited.push_back(entry.first);
   }
-  if (!verdict.awaited.empty() || !verdict.lost.empty() || verdict.kept.empty())
-    return verdict;
-  for (const auto& [id, follower] : followers_) {
-    if (follower.log_end == longest) verdict.awaited.push_back(id);
-  }
+  if (verdict.awaited.empty() && verdict.lost.empty() && !verdict.kept.empty())
+    verdict.awaited = Holders(longest);
   return verdict;
 }
 

@@ -25,6 +25,13 @@ struct DamagedRange {
   std::optional<Offset> claimed_begin = std::nullopt;
 };
 
+// The log of a follower that cannot get past damage.
+struct BlockedLog {
+  Offset end = kNoOffset;
+  // The producers of the transactions that are open there, by first offset.
+  std::map<Offset, ProducerId> open = {};
+};
+
 class RepairAnswers {
  public:
   // A follower with several old logs sends from each in turn. It has answered
@@ -32,17 +39,17 @@ class RepairAnswers {
   static constexpr int kMisfitsMax = 4;
 
   struct Verdict {
-    // Followers that must answer or take over. The two lists below are valid
-    // only if there is none.
+    // Followers that must answer or take over. The other fields are valid only
+    // if there is none.
     std::vector<BrokerId> awaited;
     std::vector<OffsetRange> lost;
     std::vector<OffsetRange> kept;
+    BlockedLog longest;
   };
 
   // The follower must answer from now on, even if it stops.
   void Expect(BrokerId follower) { followers_.try_emplace(follower); }
-  // The follower is blocked, and its log ends at `log_end`.
-  void OnBlocked(BrokerId follower, Offset log_end);
+  void OnBlocked(BrokerId follower, const BlockedLog& log);
   // The follower has no batch at `begin`. Its next one is at `resume`, unless
   // that equals `begin`.
   void OnNothing(BrokerId follower, Offset begin, Offset resume);
@@ -64,13 +71,15 @@ class RepairAnswers {
     // Returns nullptr if the follower may still send batches from `begin` on.
     const Answer* AnswerAt(Offset begin) const;
 
-    Offset log_end = kNoOffset;
+    BlockedLog log;
     std::map<Offset, Answer> answers;
   };
 
-  Offset LongestLog() const;
+  BlockedLog LongestLog() const;
   // Returns the first part of `range` that no follower has, which may be empty.
   OffsetRange LostPart(OffsetRange range, Offset longest) const;
+  // Returns the followers whose copies keep the damage from being given up.
+  std::vector<BrokerId> Holders(Offset longest) const;
 
   std::map<BrokerId, Follower> followers_;
 };

@@ -250,6 +250,7 @@ TEST_F(LeaderRepairTest, ALogThatStillDoesNotOpenIsEmptiedByTheNextElection) {
   cluster_.RunFor(absl::Seconds(1));
   ElectUnclean();
   EXPECT_FALSE(cluster_.PartitionOn(1)->Log().ok());
+  EXPECT_THAT(cluster_.refusers(), testing::ElementsAre(1));
   EXPECT_THAT(BatchesOn(2), testing::ElementsAre(0, 1, 2));
   ElectUnclean();
   EXPECT_OK(cluster_.PartitionOn(1)->Log());

@@ -464,7 +464,7 @@ class UnopenedLogElectionTest : public LogElectionTest {
 };
 
 TEST_F(UnopenedLogElectionTest, TheLongerLogLeadsOnlyOnRequest) {
-  reports_[1].set_repairable_end(100);
+  reports_[1].mutable_repairable()->set_end(100);
   EXPECT_THAT(Elect(3600), HasSubstr("no running replica has them all"));
   election_.forced = true;
   EXPECT_EQ(Elect(), "isr 1, led by 1");
@@ -472,18 +472,16 @@ TEST_F(UnopenedLogElectionTest, TheLongerLogLeadsOnlyOnRequest) {
 }
 
 TEST_F(UnopenedLogElectionTest, AnOpenLogOfTheSameLengthWins) {
-  reports_[1].set_repairable_end(50);
+  reports_[1].mutable_repairable()->set_end(50);
   election_.forced = true;
   EXPECT_EQ(Elect(), "isr 2, led by 2");
 }
 
-TEST_F(UnopenedLogElectionTest, AFollowerLeadsAfterAFailedRepair) {
-  state_.leader = BrokerId(1);
-  state_.loss = {state_.leader_epoch, RecordLoss::CAUSE_UNCLEAN_ELECTION, 1};
-  reports_.erase(2);
-  reports_.erase(3);
+TEST_F(UnopenedLogElectionTest, ALongerLogOfAnOlderEpochDoesNotWin) {
+  reports_[1].mutable_repairable()->set_epoch(1);
+  reports_[1].mutable_repairable()->set_end(30);
   election_.forced = true;
-  EXPECT_EQ(Elect(), "isr 2, led by 2");
+  EXPECT_EQ(Elect(), "isr 1, led by 1");
 }
 
 TEST(LostPartitionTest, AnUncleanElectionStartsItOnTheReplicaThatAMoveAdds) {

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "storage/log/batch_copy.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/damage_scan.h"
 #include "storage/log/file_names.h"
@@ -362,6 +363,27 @@ TEST_F(LogTransactionsTest, GivingUpDamagedMarkersChangesNoOutcome) {
     ASSERT_OK(FollowTo(log_.get(), batch.bytes));
   EXPECT_THAT(Committed(), ElementsAre("committed", "committed"));
   EXPECT_EQ(Stable(), Offset(8));
+}
+
+TEST_F(LogTransactionsTest, NoBatchIsRestoredWhoseOutcomeRecoveryHasLost) {
+  Put(1, "key", "aborted");
+  Mark(1, false);
+  ASSERT_OK_AND_ASSIGN(const auto batches, ReadAll(*log_));
+  const BatchCopy copy{{Offset(0), End()}, batches[0].bytes + batches[1].bytes};
+  ReplaceFile(FileName(Offset(0), kLogSuffix), "");
+  const std::vector<std::string> names = files_.List("log").value();
+  for (const std::string& name : names) {
+    if (name.ends_with("txnindex") || name.ends_with(kSnapshotSuffix))
+      ASSERT_OK(files_.RemoveFile("log/" + name));
+  }
+  Reopen(false, /*damaged=*/true);
+  const std::unique_ptr<DamageScan> scan = log_->cleaning().StartDamageScan();
+  while (!scan->over()) ASSERT_OK(scan->Run());
+  ASSERT_EQ(scan->spans().size(), 1u);
+  ASSERT_EQ(scan->spans()[0].size, std::ssize(copy.batches));
+  EXPECT_EQ(
+      CodeOf(log_->cleaning().RestoreBatches(scan->spans()[0], copy).status()),
+      ErrorCode::kInvalidRecord);
 }
 
 // The parameters are the number of a segment, the bytes that it keeps (-1 if it

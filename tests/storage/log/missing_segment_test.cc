@@ -109,9 +109,9 @@ TEST_F(MissingSegmentTest, LaterSegmentsStayIfTheDurablePointIsDamagedToo) {
 TEST_F(MissingSegmentTest, TheRepairableEndNeedsTheEpochsButNoDurablePoint) {
   LoseTwoSegments();
   RemoveFilesWith(kDurablePointFileName);
-  EXPECT_EQ(RepairableEnd(&files_, "log").value(), batches_.back().next);
+  EXPECT_EQ(RepairableEnd(&files_, "log")->second, batches_.back().next);
   RemoveFilesWith(kEpochFileName);
-  EXPECT_EQ(RepairableEnd(&files_, "log").value(), Offset(0));
+  EXPECT_EQ(RepairableEnd(&files_, "log")->second, Offset(0));
 }
 
 TEST_F(MissingSegmentTest, TheStartMovesPastTheLostRecordsOfTheStore) {

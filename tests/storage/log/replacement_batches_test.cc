@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -57,16 +58,18 @@ std::string Describe(std::string_view batch) {
                       marker.producer == Id(1) ? 1 : 2);
 }
 
-std::vector<std::string> Replace(const AbortedList& aborted,
-                                 const std::vector<record::BatchHeader>& intact,
-                                 OffsetRange damaged,
-                                 const std::vector<OffsetRange>& kept = {}) {
+std::vector<std::string> Replace(
+    const AbortedList& aborted, const std::vector<record::BatchHeader>& intact,
+    OffsetRange damaged, const std::vector<OffsetRange>& kept = {},
+    const std::map<Offset, ProducerId>& open = {}) {
   ReplacementBatches replacements({}, aborted);
   for (const record::BatchHeader& header : intact)
     replacements.NoteIntact(header);
   DamagedSpan span;
   span.offsets = damaged;
-  const auto built = replacements.Build({span}, kept, EpochHistory());
+  const auto built = replacements.Build(
+      {span}, {kept, kept.empty() ? kNoOffset : kept[0].end, open},
+      EpochHistory());
   if (!built.ok()) return {std::string(built.status().message())};
   std::vector<std::string> batches;
   for (const std::string& batch : built->front().batches)
@@ -87,6 +90,20 @@ TEST(ReplacementBatchesTest, ACommitDoesNotEndTheNextTransactionOfAReplica) {
   EXPECT_THAT(Replace({Abort(1, 3, 7)}, {Data(1, 0), Marker(1, 7, false)},
                       Range(1, 7), {Range(1, 5)}),
               ElementsAre("1 damaged", "5 empty"));
+}
+
+TEST(ReplacementBatchesTest, ATransactionOfUnknownOutcomeGetsNoCommit) {
+  // Only the other replica has the second transaction of producer 1.
+  EXPECT_THAT(Replace({}, {Data(1, 0), Data(2, 1)}, Range(2, 9), {Range(2, 5)},
+                      {{Offset(1), Id(2)}, {Offset(3), Id(1)}}),
+              ElementsAre("2 damaged", "5 abort 1", "6 commit 2", "7 empty"));
+  // Recovery has guessed an abort at offset 1.
+  EXPECT_THAT(Replace({Abort(1, 0, 1)}, {Data(1, 0)}, Range(1, 9),
+                      {Range(1, 5)}, {{Offset(0), Id(1)}}),
+              ElementsAre("1 damaged", "5 abort 1", "6 empty"));
+  EXPECT_THAT(Replace({Abort(1, 3, 8)}, {}, Range(1, 9), {Range(1, 5)},
+                      {{Offset(3), Id(1)}}),
+              ElementsAre("1 damaged", "5 empty", "8 abort 1"));
 }
 
 // The restored log has aborted the transaction of producer 2 at offset 3.

@@ -46,8 +46,8 @@ TEST_F(RepairAnswersTest, WithoutFollowersEverythingIsLost) {
 }
 
 TEST_F(RepairAnswersTest, OnlyOffsetsAboveTheLongestLogAreLost) {
-  answers_.OnBlocked(kLong, Offset(17));
-  answers_.OnBlocked(kShort, Offset(12));
+  answers_.OnBlocked(kLong, {Offset(17)});
+  answers_.OnBlocked(kShort, {Offset(12)});
   EXPECT_THAT(answers_.Questions(damage_),
               ElementsAre(Range(10, 20), Range(17, 20)));
   Misfit(kLong, 10);
@@ -64,7 +64,7 @@ TEST_F(RepairAnswersTest, OnlyOffsetsAboveTheLongestLogAreLost) {
 }
 
 TEST_F(RepairAnswersTest, TheLossEndsWhereAnOldLogResumes) {
-  answers_.OnBlocked(kLong, Offset(10));
+  answers_.OnBlocked(kLong, {Offset(10)});
   answers_.OnNothing(kLong, Offset(10), Offset(15));
   answers_.OnNothing(kShort, Offset(10), Offset(13));
   EXPECT_THAT(Judge().lost, ElementsAre(Range(10, 13)));
@@ -73,7 +73,7 @@ TEST_F(RepairAnswersTest, TheLossEndsWhereAnOldLogResumes) {
 
 TEST_F(RepairAnswersTest, ACopyThatDoesNotFitIsLostOnlyIfItBlocksItsFollower) {
   damage_.push_back({Range(30, 40)});
-  answers_.OnBlocked(kLong, Offset(10));
+  answers_.OnBlocked(kLong, {Offset(10)});
   Misfit(kLong, 10);
   Misfit(kLong, 30);
   Nothing(kShort, 10);
@@ -82,12 +82,35 @@ TEST_F(RepairAnswersTest, ACopyThatDoesNotFitIsLostOnlyIfItBlocksItsFollower) {
   EXPECT_THAT(Judge().kept, ElementsAre(Range(30, 40)));
 }
 
+TEST_F(RepairAnswersTest, NothingIsLostBehindTheBatchesOfAnOldLog) {
+  damage_.push_back({Range(30, 40)});
+  answers_.OnBlocked(kLong, {Offset(10)});
+  answers_.OnNothing(kLong, Offset(10), Offset(15));
+  Nothing(kShort, 10);
+  Nothing(kLong, 30);
+  Nothing(kShort, 30);
+  EXPECT_THAT(Judge().lost, ElementsAre(Range(10, 15)));
+  EXPECT_THAT(Judge().kept, ElementsAre(Range(15, 20), Range(30, 40)));
+}
+
+TEST_F(RepairAnswersTest, TheCopyOfAShorterFollowerIsNotGivenUp) {
+  damage_.push_back({Range(30, 40)});
+  answers_.OnBlocked(kLong, {Offset(30)});
+  answers_.OnBlocked(kShort, {Offset(10)});
+  Misfit(kLong, 10);
+  Nothing(kLong, 30);
+  Nothing(kShort, 10);
+  Misfit(kShort, 30);
+  EXPECT_THAT(Judge().lost, IsEmpty());
+  EXPECT_THAT(Judge().awaited, ElementsAre(kShort, kLong));
+}
+
 TEST_F(RepairAnswersTest, ALogThatWasReplacedNoLongerKeepsOffsets) {
-  answers_.OnBlocked(kLong, Offset(20));
+  answers_.OnBlocked(kLong, {Offset(20)});
   Misfit(kLong, 10);
   Nothing(kShort, 10);
   EXPECT_THAT(Judge().lost, IsEmpty());
-  answers_.OnBlocked(kLong, Offset(10));
+  answers_.OnBlocked(kLong, {Offset(10)});
   EXPECT_THAT(Judge().lost, ElementsAre(Range(10, 20)));
 }
 
