@@ -14,6 +14,7 @@
 #include "storage/log/damage_scan.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
+#include "storage/log/lost_bytes.h"
 #include "storage/log/segmented_log.h"
 #include "storage/record/batch_check.h"
 #include "storage/record/batch_reader.h"
@@ -85,6 +86,8 @@ absl::StatusOr<DamagedSpan> SegmentedLog::RestoreBatches(
   if (!is_same && copy.offsets.begin != span.offsets.begin)
     return CopyDoesNotFit(span);
   const std::string_view batches = is_same ? same : copy.batches;
+  ASSIGN_OR_RETURN(const Offset guessed_end,
+                   ReadGuessedEnd(options_.files, options_.directory));
   DamagedSpan rest = span;
   record::BatchReader reader(batches);
   while (true) {
@@ -99,11 +102,9 @@ absl::StatusOr<DamagedSpan> SegmentedLog::RestoreBatches(
         EpochAt(header.LastOffset()) != header.leader_epoch) {
       return CopyDoesNotFit(span);
     }
-    // Recovery may have guessed the outcomes of the transactions in the damage.
-    if (header.InTransaction() && options_.config.opens_damaged &&
-        header.base_offset < recovery().end) {
+    // The index of aborted transactions may lack this one.
+    if (header.InTransaction() && header.base_offset < guessed_end)
       return CopyDoesNotFit(span);
-    }
     rest.offsets.begin = header.NextOffset();
     rest.position += header.SizeBytes();
     rest.size -= header.SizeBytes();
@@ -168,9 +169,12 @@ absl::StatusOr<std::unique_ptr<CompactionJob>> SegmentedLog::StartDamageRemoval(
       !damage_removal_.expired()) {
     return nullptr;
   }
+  ASSIGN_OR_RETURN(const Offset guessed_end,
+                   ReadGuessedEnd(options_.files, options_.directory));
   CompactionPass::Work work;
-  ASSIGN_OR_RETURN(work.replacements,
-                   scan.replacements().Build(spans, kept, published_.epochs()));
+  ASSIGN_OR_RETURN(
+      work.replacements,
+      scan.replacements().Build(spans, kept, guessed_end, published_.epochs()));
   for (const DamagedSpan& span : spans) {
     if (work.segments.empty() || work.segments.back() != span.segment)
       work.segments.push_back(span.segment);

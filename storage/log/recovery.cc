@@ -157,6 +157,10 @@ absl::Status Recovery::RestoreWindow() {
                     std::make_shared<EpochHistory>(plan_.epochs),
                     ReplacementBatches({}, {}));
     while (!scan.over()) RETURN_IF_ERROR(scan.Run());
+    if (!scan.spans().empty()) {
+      RETURN_IF_ERROR(RecordGuessedEnd(files_, options_.directory,
+                                       scan.spans().back().offsets.end));
+    }
     restored = RestoreProducers(source, plan_.segments,
                                 ProducerTimeMs(*options_.clock), scan.spans());
   }

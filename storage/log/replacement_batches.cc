@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <limits>
 #include <optional>
-#include <set>
 #include <string_view>
 #include <utility>
 
@@ -185,7 +184,8 @@ void ReplacementBatches::NoteIntact(const record::BatchHeader& header) {
 }
 
 std::vector<ReplacementBatches::MissingMarker> ReplacementBatches::Unplaced(
-    const std::vector<OffsetRange>& lost, const KeptElsewhere& kept) const {
+    const std::vector<OffsetRange>& lost, const KeptElsewhere& kept,
+    Offset guessed_end) const {
   std::vector<MissingMarker> markers = lost_commits_;
   for (const auto& [producer, commit] : awaited_commits_)
     markers.push_back(commit);
@@ -199,36 +199,38 @@ std::vector<ReplacementBatches::MissingMarker> ReplacementBatches::Unplaced(
   }
   const OffsetRange after = RangeFrom(lost, kept.end);
   if (kept.offsets.empty() || !after.Contains(kept.end)) return markers;
-  std::set<ProducerId> unknown;
+  std::map<ProducerId, bool> commits;
   for (const auto& [first, producer] : kept.open) {
     // An abort before that replica's end is a guess of recovery.
-    const bool committed = !RangeFrom(kept.offsets, first).Contains(first) &&
-                           !aborted_.Contains(producer, first);
-    if (!committed && !aborted_.Contains(producer, kept.end) &&
+    const bool guessed_abort = aborted_.Contains(producer, first);
+    const bool is_noted =
+        !RangeFrom(kept.offsets, first).Contains(first) && !guessed_abort;
+    if (!is_noted && !aborted_.Contains(producer, kept.end) &&
         OpenFrom(producer) >= kept.end) {
-      unknown.insert(producer);
+      commits[producer] = first >= guessed_end && !guessed_abort;
     }
   }
   std::erase_if(markers, [&](const MissingMarker& commit) {
-    return unknown.contains(commit.marker.producer) &&
+    return commits.contains(commit.marker.producer) &&
            commit.offsets.begin <= kept.end;
   });
-  for (const ProducerId producer : unknown) {
-    markers.push_back(
-        {MarkerOf(producer, kAnyEpoch, /*commit=*/false), after, kNoEnd});
+  for (const auto& [producer, commit] : commits) {
+    markers.push_back({MarkerOf(producer, kAnyEpoch, commit), after, kNoEnd,
+                       /*reported=*/true});
   }
   return markers;
 }
 
 absl::StatusOr<std::map<Offset, record::Marker>>
 ReplacementBatches::PlaceMarkers(const std::vector<OffsetRange>& lost,
-                                 const KeptElsewhere& kept) const {
+                                 const KeptElsewhere& kept,
+                                 Offset guessed_end) const {
   // Whether the marker may never have been at a lost offset.
   const auto is_optional = [&kept](const MissingMarker& each) {
-    return !each.marker.commit ||
+    return each.reported ||
            RangeFrom(kept.offsets, each.offsets.begin).begin < each.offsets.end;
   };
-  std::vector<MissingMarker> unplaced = Unplaced(lost, kept);
+  std::vector<MissingMarker> unplaced = Unplaced(lost, kept, guessed_end);
   // In this order, no marker takes the only possible offset of another one.
   std::stable_sort(unplaced.begin(), unplaced.end(),
                    [&](const MissingMarker& a, const MissingMarker& b) {
@@ -259,9 +261,10 @@ ReplacementBatches::PlaceMarkers(const std::vector<OffsetRange>& lost,
 
 absl::StatusOr<std::vector<Replacement>> ReplacementBatches::Build(
     const std::vector<DamagedSpan>& spans, const KeptElsewhere& kept,
-    const EpochHistory& epochs) const {
-  ASSIGN_OR_RETURN(const auto markers,
-                   PlaceMarkers(LostOffsets(spans, kept.offsets), kept));
+    Offset guessed_end, const EpochHistory& epochs) const {
+  ASSIGN_OR_RETURN(
+      const auto markers,
+      PlaceMarkers(LostOffsets(spans, kept.offsets), kept, guessed_end));
   std::vector<Replacement> replacements;
   replacements.reserve(spans.size());
   for (const DamagedSpan& span : spans) {

@@ -6,9 +6,9 @@
 // the producer's next one on each replica that copies the log.
 //
 // Offsets that only another replica has get an empty batch with a wrong
-// checksum. They stay damaged, and the batches behind them can be found. If a
-// transaction begins there and is still open where that replica ends, its
-// outcome may be lost, so it gets an abort.
+// checksum. They stay damaged, and the batches behind them can be found. A
+// transaction that begins there and is still open where that replica ends gets
+// a marker too. That is an abort if recovery may have lost its outcome.
 //
 // Call NoteIntact for all intact batches of the log in order, and then Build.
 // One thread at a time; it does not access the disk.
@@ -75,10 +75,10 @@ class ReplacementBatches {
   void NoteIntact(const record::BatchHeader& header);
 
   // The offsets in `kept` stay damaged. CORRUPT_LOG if the spans have no offset
-  // for a marker that is missing.
+  // for a marker that is missing. See ReadGuessedEnd for `guessed_end`.
   absl::StatusOr<std::vector<Replacement>> Build(
       const std::vector<DamagedSpan>& spans, const KeptElsewhere& kept,
-      const EpochHistory& epochs) const;
+      Offset guessed_end, const EpochHistory& epochs) const;
 
  private:
   // A marker that has not been seen, and the offsets at which it can be.
@@ -87,6 +87,8 @@ class ReplacementBatches {
     OffsetRange offsets;
     // Where the producer's next aborted or open transaction begins.
     Offset next_first;
+    // Only the other replica has shown that the transaction exists.
+    bool reported = false;
   };
 
   // Returns the first offset of the producer's open transaction, or the highest
@@ -94,13 +96,15 @@ class ReplacementBatches {
   Offset OpenFrom(ProducerId producer) const;
   // Returns the markers whose exact offsets are not known.
   std::vector<MissingMarker> Unplaced(const std::vector<OffsetRange>& lost,
-                                      const KeptElsewhere& kept) const;
+                                      const KeptElsewhere& kept,
+                                      Offset guessed_end) const;
   // Returns the first offset of the transaction, unless it is a committed one.
   std::optional<Offset> FirstIfUncommitted(const record::BatchHeader& header);
   record::Marker MarkerOf(ProducerId producer, ProducerEpoch epoch,
                           bool commit) const;
   absl::StatusOr<std::map<Offset, record::Marker>> PlaceMarkers(
-      const std::vector<OffsetRange>& lost, const KeptElsewhere& kept) const;
+      const std::vector<OffsetRange>& lost, const KeptElsewhere& kept,
+      Offset guessed_end) const;
 
   // Constant after construction.
   std::map<ProducerId, ProducerEntry> producers_;

@@ -365,26 +365,39 @@ TEST_F(LogTransactionsTest, GivingUpDamagedMarkersChangesNoOutcome) {
   EXPECT_EQ(Stable(), Offset(8));
 }
 
-TEST_F(LogTransactionsTest, NoBatchIsRestoredWhoseOutcomeRecoveryHasLost) {
+// The parameter says whether the snapshots and the index of aborts are lost.
+class ZeroedSegmentTest : public LogTransactionsTest,
+                          public testing::WithParamInterface<bool> {};
+
+TEST_P(ZeroedSegmentTest, ATransactionIsRestoredOnlyWithItsOutcome) {
   Put(1, "key", "aborted");
   Mark(1, false);
   ASSERT_OK_AND_ASSIGN(const auto batches, ReadAll(*log_));
   const BatchCopy copy{{Offset(0), End()}, batches[0].bytes + batches[1].bytes};
-  ReplaceFile(FileName(Offset(0), kLogSuffix), "");
+  ASSERT_OK(log_->cleaning().RollActive(RollWhen::kAlways));
+  Put(2, "key", "open");
+  ASSERT_OK(log_->Close());
+  log_.reset();
   const std::vector<std::string> names = files_.List("log").value();
   for (const std::string& name : names) {
-    if (name.ends_with("txnindex") || name.ends_with(kSnapshotSuffix))
+    if (GetParam() &&
+        (name.ends_with("txnindex") || name.ends_with(kSnapshotSuffix)))
       ASSERT_OK(files_.RemoveFile("log/" + name));
   }
+  ReplaceFile(FileName(Offset(0), kLogSuffix),
+              std::string(copy.batches.size(), '\0'));
+  // The first run writes snapshots, which do not show the loss.
   Reopen(false, /*damaged=*/true);
+  Reopen(true, /*damaged=*/true);
   const std::unique_ptr<DamageScan> scan = log_->cleaning().StartDamageScan();
   while (!scan->over()) ASSERT_OK(scan->Run());
   ASSERT_EQ(scan->spans().size(), 1u);
-  ASSERT_EQ(scan->spans()[0].size, std::ssize(copy.batches));
-  EXPECT_EQ(
-      CodeOf(log_->cleaning().RestoreBatches(scan->spans()[0], copy).status()),
-      ErrorCode::kInvalidRecord);
+  EXPECT_EQ(log_->cleaning().RestoreBatches(scan->spans()[0], copy).ok(),
+            !GetParam());
+  if (!GetParam()) EXPECT_THAT(Committed(), IsEmpty());
 }
+
+INSTANTIATE_TEST_SUITE_P(All, ZeroedSegmentTest, testing::Bool());
 
 // The parameters are the number of a segment, the bytes that it keeps (-1 if it
 // is deleted), whether the snapshots and the indexes of aborts are lost, and

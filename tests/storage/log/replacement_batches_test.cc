@@ -58,17 +58,19 @@ std::string Describe(std::string_view batch) {
                       marker.producer == Id(1) ? 1 : 2);
 }
 
-std::vector<std::string> Replace(
-    const AbortedList& aborted, const std::vector<record::BatchHeader>& intact,
-    OffsetRange damaged, const std::vector<OffsetRange>& kept = {},
-    const std::map<Offset, ProducerId>& open = {}) {
+std::vector<std::string> Replace(const AbortedList& aborted,
+                                 const std::vector<record::BatchHeader>& intact,
+                                 OffsetRange damaged,
+                                 const std::vector<OffsetRange>& kept = {},
+                                 const std::map<Offset, ProducerId>& open = {},
+                                 Offset guessed_end = Offset(9)) {
   ReplacementBatches replacements({}, aborted);
   for (const record::BatchHeader& header : intact)
     replacements.NoteIntact(header);
   DamagedSpan span;
   span.offsets = damaged;
   const auto built = replacements.Build(
-      {span}, {kept, kept.empty() ? kNoOffset : kept[0].end, open},
+      {span}, {kept, kept.empty() ? kNoOffset : kept[0].end, open}, guessed_end,
       EpochHistory());
   if (!built.ok()) return {std::string(built.status().message())};
   std::vector<std::string> batches;
@@ -104,6 +106,12 @@ TEST(ReplacementBatchesTest, ATransactionOfUnknownOutcomeGetsNoCommit) {
   EXPECT_THAT(Replace({Abort(1, 3, 8)}, {}, Range(1, 9), {Range(1, 5)},
                       {{Offset(3), Id(1)}}),
               ElementsAre("1 damaged", "5 empty", "8 abort 1"));
+}
+
+TEST(ReplacementBatchesTest, ATransactionThatNoIndexListsGetsItsCommit) {
+  EXPECT_THAT(Replace({}, {}, Range(2, 9), {Range(2, 5)}, {{Offset(3), Id(1)}},
+                      /*guessed_end=*/Offset(2)),
+              ElementsAre("2 damaged", "5 commit 1", "6 empty"));
 }
 
 // The restored log has aborted the transaction of producer 2 at offset 3.
