@@ -88,8 +88,20 @@ class GroupFixture : public testing::Test {
     client_.request_timeout = kPatience;
     ASSERT_OK_AND_ASSIGN(admin_, Admin::Create(client_));
     ASSERT_OK_AND_ASSIGN(groups_, GroupAdmin::Create(client_));
+    // A broker that is still fenced would get replicas, but lead none of them.
+    ASSERT_TRUE(Eventually([this] { return AllRun(); }));
     ASSERT_TRUE(Eventually([this] { return TryCreateTopic(name_); }));
     ASSERT_TRUE(Eventually([this] { return AllInSync(); }));
+  }
+
+  bool AllRun() {
+    const auto described = admin_->DescribeCluster();
+    if (!described.ok()) return false;
+    size_t running = 0;
+    for (const v1::BrokerInfo& broker : described->brokers()) {
+      if (broker.state() == v1::BROKER_STATE_RUNNING) ++running;
+    }
+    return running == brokers_.size();
   }
 
   bool AllInSync() {
