@@ -95,7 +95,7 @@ class LeaderRepair {
     bool disk_full = false;
     // It expects all followers that have been live since the attempt began.
     replica::RepairAnswers answers;
-    // That of the running removal.
+    // The latest decision about the damage, which a running removal follows.
     replica::RepairAnswers::Verdict verdict;
     // Reported offsets that are not compared with the spans yet, and those that
     // have caused a scan.
