@@ -121,7 +121,7 @@ void LogOpener::OnFailed(const std::shared_ptr<Partition>& partition,
       << why.message() << (HintOf(why).empty() ? "" : "; ") << HintOf(why);
   if (CodeOf(why) == ErrorCode::kCorruptLog) {
     PartitionDamage& damage = partition->damage();
-    // The log may have won against a follower that has records.
+    // The election may have preferred this log to a follower that has records.
     const bool repair_failed =
         damage.gives_up() && damage.ElectableEnd().end > Offset(0);
     if (repair_failed) damage.SetRepairable({});

@@ -70,9 +70,9 @@ class PartitionDamage {
   // Whether this broker leads its epoch in order to give up damaged batches.
   bool gives_up() const { return gives_up_; }
   void set_gives_up(bool gives_up) { gives_up_ = gives_up; }
-  // For a log that is too damaged to open; see log::RepairableEnd.
+  // Stores the result of log::RepairableEnd for a log that does not open.
   void SetRepairable(replica::CommitMark end);
-  // The end with which that log stands against the logs of followers, or 0.
+  // Returns the end that an unclean election may count for that log, or 0.
   replica::CommitMark ElectableEnd() const;
   LeaderRepair* repair() { return &repair_; }
 

@@ -295,7 +295,8 @@ class Comparison {
   }
 
   // Returns the member whose log does not open, if an operator has accepted a
-  // loss and no log that opens is as long. Otherwise it returns nullptr.
+  // loss and every log that opens is shorter or ends in an older epoch.
+  // Otherwise it returns nullptr.
   const ReplicaLog* LongestAfterRepair() const {
     if (!election_.forced || !trusted_.empty() || state_.unproven ||
         image::LevelOf(image_, image::kMetadataFeature) <

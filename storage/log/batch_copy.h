@@ -26,8 +26,8 @@ struct BatchCopy {
     return offsets.end < end;
   }
 
-  // The sender has no other batch in this range. Without batches, a range that
-  // is not empty ends where the sender can continue.
+  // The sender has no other batch in this range. If there are no batches and
+  // the range is not empty, the sender can continue at its end.
   OffsetRange offsets;
   std::string batches = {};
 };
