@@ -166,8 +166,7 @@ void LeaderRepair::OnCopy(BrokerId follower, const replica::BlockedLog& blocked,
         << "Partition " << partition_->key() << " (" << partition_->topic()
         << ") cannot restore the damaged offsets [" << begin << ", "
         << span->offsets.end << "): a follower has them in its log or in "
-        << "set-aside, but they have another size or epoch, or are compacted "
-        << "differently";
+        << "set-aside, but " << restored.message();
     return;
   }
   if (!restored.ok()) return Fail(restored);
@@ -233,6 +232,7 @@ void LeaderRepair::Finish() {
   const LeaderEpoch epoch = partition_->leader()->state().epoch();
   const absl::Status intact = partition_->RunOnLog(
       [epoch](const PartitionSettings&, Offset, log::PartitionLog* log) {
+        log->cleaning().NoteRepaired();
         if (log->facts().last_epoch <= epoch) return log->CheckFiles();
         return MakeError(ErrorCode::kCorruptLog,
                          "its last leader epoch is above that of the metadata",

@@ -102,12 +102,13 @@ class LogMaintenance {
   virtual absl::StatusOr<bool> AdvanceCompaction(CompactionJob* job,
                                                  const absl::Status& ran) = 0;
 
-  // The repair of damaged batches. Call all three on the writer.
+  // The repair of damaged batches. Call all four on the writer.
   virtual std::unique_ptr<DamageScan> StartDamageScan() const = 0;
   // Writes the intact batches of another replica over the beginning of `span`,
   // durably. Returns the rest of the span, whose size may be 0. INVALID_RECORD
-  // if their offsets, epochs or sizes do not fit. OVERLOADED if the end of a
-  // compaction must be awaited.
+  // if their offsets, epochs or sizes do not fit, or if they could contradict a
+  // guess of recovery (guessed_end.h). OVERLOADED if the end of a compaction
+  // must be awaited.
   virtual absl::StatusOr<DamagedSpan> RestoreBatches(const DamagedSpan& span,
                                                      const BatchCopy& copy) = 0;
   // Returns a job that gives up the spans of a complete scan, which must have
@@ -116,6 +117,8 @@ class LogMaintenance {
   // job exists: call again then.
   virtual absl::StatusOr<std::unique_ptr<CompactionJob>> StartDamageRemoval(
       const DamageScan& scan, const KeptElsewhere& kept) = 0;
+  // Call it when all spans of a complete scan are restored or given up.
+  virtual void NoteRepaired() = 0;
 
   // Closes the active segment unless it is empty. Returns the offset below
   // which all segments are closed; they can be compacted when they are durable.

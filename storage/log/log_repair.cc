@@ -14,7 +14,7 @@
 #include "storage/log/damage_scan.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
-#include "storage/log/lost_bytes.h"
+#include "storage/log/guessed_end.h"
 #include "storage/log/segmented_log.h"
 #include "storage/record/batch_check.h"
 #include "storage/record/batch_reader.h"
@@ -26,8 +26,18 @@ absl::Status CopyDoesNotFit(const DamagedSpan& span) {
   return MakeError(ErrorCode::kInvalidRecord,
                    absl::StrCat("the batches are not those that ",
                                 span.segment->file()->path(),
-                                " had at position ", span.position),
+                                " had at position ", span.position,
+                                ": they have another size or epoch, or are "
+                                "compacted differently"),
                    "use the copy of another replica");
+}
+
+absl::Status OutcomeIsUnknown(Offset offset) {
+  return MakeError(ErrorCode::kInvalidRecord,
+                   absl::StrCat("the damage may have hidden the outcome of a "
+                                "transaction at offset ",
+                                offset.value()),
+                   "let a replica with an intact log lead");
 }
 
 // Whether `stored` is a damaged form of `batch`: it has its first bytes, with
@@ -102,9 +112,15 @@ absl::StatusOr<DamagedSpan> SegmentedLog::RestoreBatches(
         EpochAt(header.LastOffset()) != header.leader_epoch) {
       return CopyDoesNotFit(span);
     }
-    // The index of aborted transactions may lack this one.
-    if (header.InTransaction() && header.base_offset < guessed_end)
-      return CopyDoesNotFit(span);
+    // The index may lack the abort of this batch's transaction. It may also
+    // have a guessed abort here, whose marker must still be written.
+    if (header.base_offset < guessed_end &&
+        (header.InTransaction() ||
+         !published_.aborted()
+              ->EndedIn({rest.offsets.begin, header.NextOffset()})
+              .empty())) {
+      return OutcomeIsUnknown(header.base_offset);
+    }
     rest.offsets.begin = header.NextOffset();
     rest.position += header.SizeBytes();
     rest.size -= header.SizeBytes();
@@ -192,6 +208,10 @@ absl::StatusOr<std::unique_ptr<CompactionJob>> SegmentedLog::StartDamageRemoval(
   work.synced_base = ledger_.point().segment_base;
   damage_removal_ = work.token;
   return std::make_unique<CompactionPass>(std::move(work));
+}
+
+void SegmentedLog::NoteRepaired() {
+  LowerGuessedEnd(options_.files, options_.directory, Offset(0));
 }
 
 }  // namespace barnabas::log

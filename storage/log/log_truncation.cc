@@ -12,6 +12,7 @@
 #include "proto/types/text.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/format.h"
+#include "storage/log/guessed_end.h"
 #include "storage/log/log_files.h"
 #include "storage/log/log_reader.h"
 #include "storage/log/offset_file.h"
@@ -143,6 +144,7 @@ absl::Status SegmentedLog::CutTo(const Segment::Extent& extent) {
   if (StoreAborted(segments, {indexed_end_, end.end})) indexed_end_ = end.end;
   Publish(std::move(segments), facts().log_start, end.end);
   PublishAllSynced();
+  LowerGuessedEnd(options_.files, options_.directory, end.end);
   return absl::OkStatus();
 }
 
@@ -379,6 +381,7 @@ absl::Status SegmentedLog::RestartAt(Offset offset) {
   status = ledger_.SyncAll(empty, (*segment)->file().get());
   if (!status.ok()) return Fail(status);
   PublishAllSynced();
+  LowerGuessedEnd(options_.files, options_.directory, Offset(0));
   return absl::OkStatus();
 }
 

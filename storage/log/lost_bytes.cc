@@ -6,7 +6,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -31,7 +30,6 @@ namespace {
 // So many zeros stand for batches whose size is not known.
 constexpr int64_t kLostPartBytes = record::kBatchHeaderBytes;
 constexpr size_t kLostPartWindow = 64 * kKiB;
-constexpr std::string_view kGuessedEndFileName = "guessed-end";
 
 class LostBytes {
  public:
@@ -218,23 +216,6 @@ absl::StatusOr<Offset> KnownEnd(env::FileSystem* files,
 
 absl::Status MarkLostBytes(const RecoveryOptions& options) {
   return LostBytes(options).Mark();
-}
-
-absl::Status RecordGuessedEnd(env::FileSystem* files,
-                              const std::string& directory, Offset end) {
-  ASSIGN_OR_RETURN(const Offset recorded, ReadGuessedEnd(files, directory));
-  if (end <= recorded) return absl::OkStatus();
-  return WriteOffsetFile(files, directory, kGuessedEndFileName, end);
-}
-
-absl::StatusOr<Offset> ReadGuessedEnd(env::FileSystem* files,
-                                      const std::string& directory) {
-  const auto stored = ReadOffsetFile(files, directory, kGuessedEndFileName);
-  // A damaged file may have had any offset.
-  if (CodeOf(stored.status()) == ErrorCode::kCorruptLog)
-    return Offset(std::numeric_limits<int64_t>::max());
-  RETURN_IF_ERROR(stored.status());
-  return stored->value_or(Offset(0));
 }
 
 absl::StatusOr<std::pair<LeaderEpoch, Offset>> RepairableEnd(

@@ -22,14 +22,6 @@ namespace barnabas::log {
 
 absl::Status MarkLostBytes(const RecoveryOptions& options);
 
-// Records durably that recovery has lost the outcomes of transactions in damage
-// below `end`. Later snapshots and indexes do not show that.
-absl::Status RecordGuessedEnd(env::FileSystem* files,
-                              const std::string& directory, Offset end);
-// Returns the highest such offset, or 0.
-absl::StatusOr<Offset> ReadGuessedEnd(env::FileSystem* files,
-                                      const std::string& directory);
-
 // Returns an offset that the log reaches once it is prepared and opened, and
 // the epoch of the record before it. The offset is 0 if it is known that the
 // log cannot be opened that way. It changes nothing.

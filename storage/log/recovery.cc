@@ -18,6 +18,7 @@
 #include "storage/log/damage_scan.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
+#include "storage/log/guessed_end.h"
 #include "storage/log/log_files.h"
 #include "storage/log/lost_bytes.h"
 #include "storage/log/offset_file.h"
@@ -31,6 +32,13 @@ namespace {
 // Many logs are recovered at once, and each has such a buffer.
 constexpr int64_t kRewriteBytes = 256 * kKiB;
 
+bool HasTransactionalProducers(const ProducerWindow& window) {
+  const std::vector<ProducerEntry> entries = window.Entries();
+  return std::any_of(entries.begin(), entries.end(), [](const auto& entry) {
+    return IsTransactionalProducer(entry.id);
+  });
+}
+
 // Carries out a recovery plan.
 class Recovery {
  public:
@@ -41,6 +49,9 @@ class Recovery {
 
  private:
   absl::Status RestoreWindow();
+  // Finds the damage, and records that it may hide the outcomes of transactions
+  // from `replayed_from` on.
+  absl::StatusOr<std::vector<DamagedSpan>> RecordDamage(Offset replayed_from);
   absl::Status Cut();
   absl::Status MakeScannedDurable();
   absl::Status SealAllButLast();
@@ -70,7 +81,7 @@ absl::StatusOr<RecoveredLog> Recovery::Run() {
   result_.report.indexes_rebuilt = plan_.indexes_rebuilt;
   result_.report.clean =
       options_.clean && plan_.scanned.bytes == 0 && plan_.cut_reason.empty();
-  // Only reads, so that damage can still be reported without any change.
+  // It comes first, so that damage is reported before the log is changed.
   RETURN_IF_ERROR(RestoreWindow());
   LOG_IF(WARNING, options_.clean && plan_.found_point.has_value() &&
                       (plan_.epochs_changed || plan_.indexes_rebuilt > 0))
@@ -153,16 +164,14 @@ absl::Status Recovery::RestoreWindow() {
       RestoreProducers(source, plan_.segments, ProducerTimeMs(*options_.clock));
   if (options_.opens_damaged &&
       CodeOf(restored.status()) == ErrorCode::kCorruptRecord) {
-    DamageScan scan(plan_.segments,
-                    std::make_shared<EpochHistory>(plan_.epochs),
-                    ReplacementBatches({}, {}));
-    while (!scan.over()) RETURN_IF_ERROR(scan.Run());
-    if (!scan.spans().empty()) {
-      RETURN_IF_ERROR(RecordGuessedEnd(files_, options_.directory,
-                                       scan.spans().back().offsets.end));
-    }
+    ASSIGN_OR_RETURN(const auto spans, RecordDamage(Offset(0)));
     restored = RestoreProducers(source, plan_.segments,
-                                ProducerTimeMs(*options_.clock), scan.spans());
+                                ProducerTimeMs(*options_.clock), spans);
+  } else if (options_.opens_damaged && restored.ok() &&
+             restored->indexed_end < source.trusted &&
+             HasTransactionalProducers(restored->window)) {
+    // The replay has believed headers without checking their checksums.
+    RETURN_IF_ERROR(RecordDamage(restored->indexed_end).status());
   }
   if (CodeOf(restored.status()) == ErrorCode::kCorruptRecord) {
     return MakeError(ErrorCode::kCorruptLog, AsStd(restored.status().message()),
@@ -182,6 +191,18 @@ absl::Status Recovery::RestoreWindow() {
                    env::OpenMode::kReadWrite);
   // Snapshots that are missing or cannot be opened are not needed.
   return newest.ok() ? (*newest)->Sync() : absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<DamagedSpan>> Recovery::RecordDamage(
+    Offset replayed_from) {
+  DamageScan scan(plan_.segments, std::make_shared<EpochHistory>(plan_.epochs),
+                  ReplacementBatches({}, {}));
+  while (!scan.over()) RETURN_IF_ERROR(scan.Run());
+  const Offset end =
+      scan.spans().empty() ? Offset(0) : scan.spans().back().offsets.end;
+  if (end > replayed_from)
+    RETURN_IF_ERROR(RaiseGuessedEnd(files_, options_.directory, end));
+  return scan.spans();
 }
 
 absl::Status Recovery::Cut() {

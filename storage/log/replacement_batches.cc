@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "glog/logging.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/record/batch_reader.h"
@@ -208,6 +209,9 @@ std::vector<ReplacementBatches::MissingMarker> ReplacementBatches::Unplaced(
     if (!is_noted && !aborted_.Contains(producer, kept.end) &&
         OpenFrom(producer) >= kept.end) {
       commits[producer] = first >= guessed_end && !guessed_abort;
+      LOG_IF(WARNING, first < guessed_end && !guessed_abort)
+          << "The transaction of producer " << producer << " at offset "
+          << first << " counts as aborted, because its marker may be lost";
     }
   }
   std::erase_if(markers, [&](const MissingMarker& commit) {

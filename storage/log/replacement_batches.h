@@ -75,7 +75,7 @@ class ReplacementBatches {
   void NoteIntact(const record::BatchHeader& header);
 
   // The offsets in `kept` stay damaged. CORRUPT_LOG if the spans have no offset
-  // for a marker that is missing. See ReadGuessedEnd for `guessed_end`.
+  // for a marker that is missing. See guessed_end.h for `guessed_end`.
   absl::StatusOr<std::vector<Replacement>> Build(
       const std::vector<DamagedSpan>& spans, const KeptElsewhere& kept,
       Offset guessed_end, const EpochHistory& epochs) const;

@@ -107,6 +107,7 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
                                              const BatchCopy& copy) override;
   absl::StatusOr<std::unique_ptr<CompactionJob>> StartDamageRemoval(
       const DamageScan& scan, const KeptElsewhere& kept) override;
+  void NoteRepaired() override;
   absl::StatusOr<Offset> RollActive(RollWhen when) override;
   void RewriteAbortedFiles(Offset from) override;
   absl::AnyInvocable<void()> TakeDeleted() override;

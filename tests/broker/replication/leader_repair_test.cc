@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/partition/batch_verification.h"
+#include "storage/log/guessed_end.h"
 #include "storage/record/batch_reader.h"
 #include "tests/broker/replication/copying_cluster.h"
 #include "tests/support/batches.h"
@@ -157,6 +158,19 @@ TEST_F(LeaderRepairTest, ALogThatDoesNotOpenKeepsItsIntactBatches) {
   StartFollower();
   EXPECT_THAT(cluster_.TableOf(1).Troubles(), testing::IsEmpty());
   EXPECT_THAT(BatchesOn(2), testing::ElementsAre(0, 1, 2, 3, 5));
+}
+
+TEST_F(LeaderRepairTest, TheGuessOfRecoveryEndsWithTheRepair) {
+  const std::string folder = "d/" + cluster_.key().ToString();
+  ASSERT_OK(log::RaiseGuessedEnd(cluster_.FilesOf(1), folder, Offset(20)));
+  const auto guessed_end = [&] {
+    return log::ReadGuessedEnd(cluster_.FilesOf(1), folder).value();
+  };
+  Damage(4);
+  StartFollower();
+  EXPECT_EQ(guessed_end(), Offset(20));
+  ElectUnclean();
+  EXPECT_EQ(guessed_end(), Offset(0));
 }
 
 TEST_F(LeaderRepairTest, AnOldLogRestoresBatchesBehindALostOne) {

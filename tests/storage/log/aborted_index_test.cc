@@ -15,11 +15,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "proto/types/status_macros.h"
 #include "storage/log/batch_copy.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/damage_scan.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
+#include "storage/log/guessed_end.h"
 #include "storage/log/log_files.h"
 #include "storage/log/partition_log.h"
 #include "storage/log/producer_snapshot_codec.h"
@@ -473,6 +475,100 @@ TEST_P(LostSegmentTest, OtherSegmentsStayAndNoAbortedRecordIsRead) {
   EXPECT_EQ(Committed(), kept);
   EXPECT_EQ(Stable(), bases.back());
   EXPECT_TRUE(VerifyLog(&files_, "log")->IsUndamaged());
+}
+
+class GuessedOutcomeTest : public LostSegmentTest {
+ protected:
+  void Roll() { ASSERT_OK(log_->cleaning().RollActive(RollWhen::kAlways)); }
+
+  // Damages a segment while the log is closed, and removes the files that have
+  // the outcomes.
+  void Damage(Offset base, std::string_view bytes) {
+    ReplaceFile(FileName(base, kLogSuffix), bytes);
+    RemoveOutcomes();
+    Reopen(/*clean=*/false, /*damaged=*/true);
+  }
+
+  absl::Status Restore(const StoredBatch& batch) {
+    const std::unique_ptr<DamageScan> scan = log_->cleaning().StartDamageScan();
+    while (!scan->over()) RETURN_IF_ERROR(scan->Run());
+    const BatchCopy copy{{batch.base, batch.next}, batch.bytes};
+    return log_->cleaning().RestoreBatches(scan->spans().at(0), copy).status();
+  }
+
+  // Loses a segment with the offsets 2 to 4, and with it an outcome.
+  void LoseSecondSegment() {
+    Put(1, "key", "committed");
+    Mark(1, true);
+    Roll();
+    Put(1, "key", "lost");
+    Put(1, "key", "lost");
+    Mark(1, true);
+    Roll();
+    Put(2, "key", "open");
+    Damage(Offset(2), std::string(200, '\0'));
+    ASSERT_EQ(GuessedEnd(), Offset(5));
+  }
+
+  Offset GuessedEnd() { return ReadGuessedEnd(&files_, "log").value(); }
+};
+
+TEST_F(GuessedOutcomeTest, APlainBatchDoesNotTakeThePlaceOfAGuessedAbort) {
+  Put(1, "key", "aborted");
+  Roll();
+  ASSERT_OK(AppendTo(
+      log_.get(), support::BatchOf({{clock_.WallMs(), "key", "plain", {}}})));
+  Mark(1, false);
+  Roll();
+  Put(1, "key", "committed");
+  Mark(1, true);
+  ASSERT_OK_AND_ASSIGN(const auto batches, ReadAll(*log_));
+  const size_t size = batches[1].bytes.size() + batches[2].bytes.size();
+  ASSERT_NO_FATAL_FAILURE(Damage(Offset(1), std::string(size, '\0')));
+  EXPECT_EQ(CodeOf(Restore(batches[1])), ErrorCode::kInvalidRecord);
+  ASSERT_NO_FATAL_FAILURE(GiveUpDamage());
+  // A follower knows the outcomes only from the batches.
+  ASSERT_OK(log_->Close());
+  log_.reset();
+  RemoveOutcomes();
+  ASSERT_NO_FATAL_FAILURE(Reopen(/*clean=*/true));
+  EXPECT_THAT(Committed(), ElementsAre("committed"));
+}
+
+TEST_F(GuessedOutcomeTest, AHeaderThatHidesItsTransactionCountsAsALostOutcome) {
+  Put(1, "key", "aborted");
+  Mark(1, false);
+  Roll();
+  Put(2, "key", "open");
+  ASSERT_OK_AND_ASSIGN(const auto batches, ReadAll(*log_));
+  std::string bytes = batches[0].bytes + batches[1].bytes;
+  // This bit of the attributes marks a transactional batch.
+  bytes[record::kCrcBegin + 1] ^= 0x10;
+  ASSERT_FALSE(record::BatchHeader::Parse(bytes)->InTransaction());
+  ASSERT_NO_FATAL_FAILURE(Damage(Offset(0), bytes));
+  EXPECT_EQ(CodeOf(Restore(batches[0])), ErrorCode::kInvalidRecord);
+}
+
+TEST_F(GuessedOutcomeTest, TheGuessEndsWithATruncation) {
+  ASSERT_NO_FATAL_FAILURE(LoseSecondSegment());
+  ASSERT_OK(log_->TruncateSuffix(Offset(1)));
+  EXPECT_EQ(GuessedEnd(), Offset(1));
+}
+
+TEST_F(GuessedOutcomeTest, TheGuessEndsWhenTheLogBeginsAgain) {
+  ASSERT_NO_FATAL_FAILURE(LoseSecondSegment());
+  ASSERT_OK(log_->AdvanceStart(Offset(100)));
+  EXPECT_EQ(GuessedEnd(), Offset(0));
+}
+
+TEST_F(GuessedOutcomeTest, ARepairAlsoRemovesADamagedFile) {
+  ASSERT_NO_FATAL_FAILURE(LoseSecondSegment());
+  ReplaceFile("guessed-end", "damaged");
+  ASSERT_NO_FATAL_FAILURE(Reopen(/*clean=*/true, /*damaged=*/true));
+  EXPECT_GT(GuessedEnd(), End());
+  ASSERT_NO_FATAL_FAILURE(GiveUpDamage());
+  log_->cleaning().NoteRepaired();
+  EXPECT_EQ(GuessedEnd(), Offset(0));
 }
 
 using DeletedSegmentTest = LostSegmentTest;
