@@ -31,6 +31,7 @@ ClusterView::ClusterView(Deps deps)
       alive_(std::make_shared<LifetimeToken>()),
       watch_({deps_.channels, deps_.loop, [this] { Refresh(); },
               [this] {
+                suspect_ = watch_.endpoint();
                 ++turn_;
                 Refresh();
               }}),
@@ -100,6 +101,9 @@ std::vector<std::string> ClusterView::Endpoints() const {
                             return !deps_.is_silent(endpoint);
                           });
   }
+  std::stable_partition(
+      endpoints.begin(), endpoints.end(),
+      [this](const std::string& endpoint) { return endpoint != suspect_; });
   return endpoints;
 }
 
@@ -113,7 +117,10 @@ std::optional<BackoffRange> ClusterView::OnRefused(
     const absl::Status& refusal) {
   BackoffRange delay{deps_.options.backoff_first, deps_.options.backoff_max};
   const std::optional<LeaderHint> hint = LeaderOf(refusal);
-  if (!hint.has_value()) return delay;
+  if (!hint.has_value()) {
+    if (CodeOf(refusal) == ErrorCode::kLeaderNotAvailable) suspect_ = endpoint;
+    return delay;
+  }
   if (!table_.ApplyHint(topic, partition, *hint)) {
     delay.first = std::min(delay.first, kLeaderDelay);
   }

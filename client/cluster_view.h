@@ -105,6 +105,9 @@ class ClusterView {
   uint64_t last_inquiry_ = 0;
   // Selects the first node of a round. Changes when a node fails or is slow.
   uint64_t turn_;
+  // The last node that knew no leader, or whose watch became silent. It is
+  // called last, because a broker that is cut off answers with old metadata.
+  std::string suspect_;
   // A refresh was requested since the present round began.
   bool wanted_ = false;
   // Consecutive failed rounds.

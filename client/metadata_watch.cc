@@ -89,6 +89,7 @@ void MetadataWatch::Follow(const std::string& endpoint,
       deps_.channels->HeaderFor(endpoint);
   // The next round reports the error, or opens the stream.
   if (!header.ok()) return deps_.on_change();
+  endpoint_ = endpoint;
   topics_ = topics;
   v1::WatchMetadataRequest request;
   request.set_after_version(version);

@@ -8,8 +8,8 @@
 // the loop. Nothing is reported after Stop.
 //
 // Servers are asked for heartbeats. A server that has sent one and is then
-// silent for kSilenceMax has failed, so its stream is ended. Older servers send
-// none, and their streams may be silent for any time.
+// silent for kSilenceMax has failed or is cut off, so its stream is ended.
+// Older servers send none, and their streams may be silent for any time.
 #ifndef BARNABAS_CLIENT_METADATA_WATCH_H_
 #define BARNABAS_CLIENT_METADATA_WATCH_H_
 
@@ -51,6 +51,8 @@ class MetadataWatch {
   void Follow(const std::string& endpoint, const std::set<std::string>& topics,
               int64_t version);
   void Stop();
+  // The server of the last stream.
+  const std::string& endpoint() const { return endpoint_; }
 
  private:
   class Call;
@@ -59,6 +61,7 @@ class MetadataWatch {
   void Ended(const Call* call, bool expired);
 
   const Deps deps_;
+  std::string endpoint_;
   std::set<std::string> topics_;
   std::shared_ptr<Call> call_;
   absl::Duration opened_;

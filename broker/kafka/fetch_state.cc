@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "broker/kafka/partitions.h"
+#include "proto/types/status_macros.h"
 #include "storage/env/random.h"
 
 namespace barnabas::broker {
@@ -247,6 +248,16 @@ void FetchState::StopAwaiting() {
   env::Task wake;
   absl::MutexLock lock(&inbox_->mutex);
   wake = std::exchange(inbox_->wake, nullptr);
+}
+
+absl::Status FetchState::CheckNotReplaced() const {
+  for (const auto& [key, topic] : topics_) {
+    for (const auto& [index, fetched] : topic.partitions) {
+      if (fetched->partition != nullptr)
+        RETURN_IF_ERROR(fetched->partition->CheckNotReplaced());
+    }
+  }
+  return absl::OkStatus();
 }
 
 void FetchState::Close() {

@@ -111,6 +111,11 @@ class FetchState : public std::enable_shared_from_this<FetchState> {
   bool Await(absl::AnyInvocable<void()> wake);
   void StopAwaiting();
   uint64_t NextTurn() { return ++turns_; }
+  // Returns the first error of Partition::CheckNotReplaced.
+  absl::Status CheckNotReplaced() const;
+  // Call it for each response, which is `stale` if it is empty and that check
+  // fails. Returns how many of the last responses were stale.
+  int CountStale(bool stale) { return stale_ = stale ? stale_ + 1 : 0; }
 
   // Ends all registrations. The partitions stay valid.
   void Close();
@@ -152,6 +157,7 @@ class FetchState : public std::enable_shared_from_this<FetchState> {
   std::vector<FetchedPartition*> changed_;
   LogIndex image_version_{-1};
   bool closed_ = false;
+  int stale_ = 0;
 
   // Counters of full requests, registrations and turns.
   uint64_t requests_ = 0;

@@ -220,6 +220,30 @@ bool Partition::IsCutOff(const Published& now) const {
                  absl::Milliseconds(now.settings.broker_session_timeout_ms));
 }
 
+absl::Status Partition::CheckNotReplaced() const {
+  if (deps_.contacts == nullptr) return absl::OkStatus();
+  const std::shared_ptr<const Published> now = Snapshot();
+  const absl::Duration since =
+      deps_.loop->clock().Monotonic() -
+      absl::Milliseconds(now->settings.broker_session_timeout_ms);
+  if (deps_.contacts->HeardControllerSince(since)) return absl::OkStatus();
+  const replica::Members& members = now->leadership.members;
+  for (const auto* electable : {&members.isr, &members.eligible}) {
+    for (const BrokerId broker : *electable) {
+      if (broker == deps_.self ||
+          deps_.contacts->HeardAnySince({broker}, since))
+        continue;
+      return MakeError(
+          ErrorCode::kLeaderNotAvailable,
+          absl::StrCat("this broker reaches neither a controller nor broker ",
+                       broker.value(), ", which may lead partition ",
+                       key_.partition.value(), " of ", topic_, " by now"),
+          "ask another broker for the leader");
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<std::shared_ptr<const log::PartitionLog>> Partition::Log()
     const {
   const std::shared_ptr<const Published> now = Snapshot();

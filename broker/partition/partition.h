@@ -225,6 +225,11 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // Whether this broker leads with in-sync followers, and has heard neither
   // from them nor from a controller for a session timeout.
   bool IsCutOff() const { return IsCutOff(*Snapshot()); }
+  // Returns LEADER_NOT_AVAILABLE if this broker leads, and has heard neither
+  // from a controller nor from some replica that may be elected for a session
+  // timeout. It then commits nothing, and does not know where the partition
+  // ends.
+  absl::Status CheckNotReplaced() const;
   // Returns the open log, on leaders and followers, or the reason why it is not
   // open.
   absl::StatusOr<std::shared_ptr<const log::PartitionLog>> Log() const;

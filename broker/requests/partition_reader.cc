@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
@@ -108,6 +109,38 @@ absl::Status CheckEndKnown(const Partition& partition,
       20);
 }
 
+absl::Status CheckNotTruncated(const Partition& partition,
+                               LeaderEpoch last_epoch, Offset from) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<const log::PartitionLog> log,
+                   partition.Log());
+  auto known = partition.EndOfEpoch(last_epoch);
+  if (!known.has_value() && from > log->facts().log_start) {
+    // All epochs in the log are newer. The records that were read are deleted,
+    // or the partition has begun again and has others at their offsets.
+    std::vector<record::BatchHeader> first;
+    RETURN_IF_ERROR(
+        log->Check({.from = Offset(0), .bytes_max = 1, .headers = &first},
+                   nullptr)
+            .status());
+    if (!first.empty()) {
+      known = {kNoLeaderEpoch,
+               std::max(first.front().base_offset, log->facts().log_start)};
+    }
+  }
+  if (!known.has_value() || from <= known->second) return absl::OkStatus();
+  // The reader may have these records from a later leader.
+  RETURN_IF_ERROR(partition.CheckNotReplaced());
+  return WithDivergence(
+      MakeError(ErrorCode::kLogTruncated,
+                absl::StrCat("partition ", partition.key().partition.value(),
+                             " of ", partition.topic(),
+                             " no longer contains the records from offset ",
+                             known->second.value(),
+                             " on that were read before ", from.value()),
+                "continue at the offset in the detail"),
+      {.offset = known->second, .epoch = known->first});
+}
+
 ReadStatusOr<Offset> ResolvePosition(const Partition& partition,
                                      const v1::Position& position,
                                      const v1::Position& otherwise,
@@ -145,6 +178,7 @@ ReadStatusOr<Offset> ResolvePosition(const Partition& partition,
   if (offset > now.log_end) {
     // The leader may have records that this replica has not copied yet.
     RETURN_IF_ERROR(partition.Serve(std::nullopt).status());
+    RETURN_IF_ERROR(partition.CheckNotReplaced());
   }
   if (offset >= now.log_start && offset <= now.log_end) return offset;
   return WithOffsetRange(
@@ -198,6 +232,13 @@ PartitionReader::PartitionReader(PartitionReader&&) noexcept = default;
 PartitionReader& PartitionReader::operator=(PartitionReader&&) noexcept =
     default;
 PartitionReader::~PartitionReader() = default;
+
+absl::Status PartitionReader::CheckMayGrow() const {
+  const absl::Status leads = partition_->CheckNotReplaced();
+  if (leads.ok()) return leads;
+  ASSIGN_OR_RETURN(const Partition::Positions now, Positions());
+  return next_ < now.EndFor(isolation_) ? absl::OkStatus() : leads;
+}
 
 void PartitionReader::Release() { run_.reset(); }
 

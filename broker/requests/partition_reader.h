@@ -58,6 +58,12 @@ int64_t BytesAsSent(const v1::Record& record);
 absl::Status CheckEndKnown(const Partition& partition,
                            const Partition::Positions& now);
 
+// Returns LOG_TRUNCATED if the client, which continues at `from`, has read
+// records that the log does not contain. It read the last one with
+// `last_epoch`.
+absl::Status CheckNotTruncated(const Partition& partition,
+                               LeaderEpoch last_epoch, Offset from);
+
 // Like PartitionLog::FindTime, but confirms and reports damage that it meets.
 ReadStatusOr<std::optional<log::PartitionLog::TimeMatch>> FindTime(
     const Partition& partition, std::optional<int64_t> timestamp_ms);
@@ -121,6 +127,8 @@ class PartitionReader {
   absl::StatusOr<Partition::Positions> Positions() const {
     return partition_->Serve(std::nullopt, source_);
   }
+  // Returns the error of Partition::CheckNotReplaced if no records are left.
+  absl::Status CheckMayGrow() const;
   Offset next() const { return next_; }
   Isolation isolation() const { return isolation_; }
   // Whether the stop position was reached.

@@ -97,7 +97,7 @@ grpc::ServerUnaryReactor* DiscoveryService::DescribeTopics(
 grpc::ServerWriteReactor<v1::WatchMetadataResponse>*
 DiscoveryService::WatchMetadata(grpc::CallbackServerContext* context,
                                 const v1::WatchMetadataRequest* request) {
-  return StartWatch(board_, context_->streams,
+  return StartWatch(board_, context_->streams, &context_->table->contacts(),
                     context_->reading->At(context_->streams->NewId()),
                     rpc::CallerOf(*context), *request);
 }

@@ -1,12 +1,9 @@
 #include "broker/service/fetch_session.h"
 
 #include <algorithm>
-#include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "broker/requests/topic_lookup.h"
 #include "client/rpc/frame_codec.h"
-#include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
@@ -22,36 +19,6 @@ grpc::Slice ToSlice(ReadResult read) {
 }
 
 }  // namespace
-
-absl::Status CheckNotTruncated(const Partition& partition,
-                               LeaderEpoch last_epoch, Offset from) {
-  ASSIGN_OR_RETURN(const std::shared_ptr<const log::PartitionLog> log,
-                   partition.Log());
-  auto known = partition.EndOfEpoch(last_epoch);
-  if (!known.has_value() && from > log->facts().log_start) {
-    // All epochs in the log are newer. The records that were read are deleted,
-    // or the partition has begun again and has others at their offsets.
-    std::vector<record::BatchHeader> first;
-    RETURN_IF_ERROR(
-        log->Check({.from = Offset(0), .bytes_max = 1, .headers = &first},
-                   nullptr)
-            .status());
-    if (!first.empty()) {
-      known = {kNoLeaderEpoch,
-               std::max(first.front().base_offset, log->facts().log_start)};
-    }
-  }
-  if (!known.has_value() || from <= known->second) return absl::OkStatus();
-  return WithDivergence(
-      MakeError(ErrorCode::kLogTruncated,
-                absl::StrCat("partition ", partition.key().partition.value(),
-                             " of ", partition.topic(),
-                             " no longer contains the records from offset ",
-                             known->second.value(),
-                             " on that were read before ", from.value()),
-                "continue at the offset in the detail"),
-      {.offset = known->second, .epoch = known->first});
-}
 
 ReadStatusOr<std::unique_ptr<FetchSession>> FetchSession::Open(
     const ServiceContext& context, const access::Caller& caller,

@@ -31,12 +31,6 @@
 
 namespace barnabas::broker {
 
-// Returns LOG_TRUNCATED if the client, which continues at `from`, has read
-// records that the log does not contain. It read the last one with
-// `last_epoch`.
-absl::Status CheckNotTruncated(const Partition& partition,
-                               LeaderEpoch last_epoch, Offset from);
-
 class FetchSession {
  public:
   static ReadStatusOr<std::unique_ptr<FetchSession>> Open(

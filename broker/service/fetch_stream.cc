@@ -443,6 +443,14 @@ void FetchStream::FailSession(uint32_t id, const absl::Status& why) {
   Send(std::move(response));
 }
 
+void FetchStream::FailCutOffSessions() {
+  for (const auto& [id, session] : sessions_) {
+    if (session->waiting == nullptr || session->HasFrame()) continue;
+    const absl::Status may_grow = session->reader.CheckMayGrow();
+    if (!may_grow.ok()) FailSession(id, may_grow);
+  }
+}
+
 void FetchStream::EndSession(FetchSession* session) {
   RemoveFromQueue(session);
   EndHold(session);
@@ -518,6 +526,7 @@ void FetchStream::WriteHeartbeat(absl::Duration interval) {
   ArmHeartbeat(interval);
   if (!awaits_download_ && ++silences_ > kHeartbeatsMissed)
     return Fail(SilentFor(interval));
+  FailCutOffSessions();
   {
     absl::MutexLock lock(&mutex_);
     if (std::exchange(wrote_, false) || HasNextMessage()) return;

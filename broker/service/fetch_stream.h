@@ -85,6 +85,7 @@ class FetchStream final : public RawStream {
   void OnLinger();
   void Await(FetchSession* session);
   void FailSession(uint32_t id, const absl::Status& why);
+  void FailCutOffSessions();
   void EndSession(FetchSession* session);
 
   void Fail(const absl::Status& why);

@@ -117,14 +117,17 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
   void Again(bool may_wait) {
     if (done_ == nullptr) return;
     response_.clear_partitions();
-    if (ReadAll() || FirstDownload() == nullptr)
-      return Answer(absl::OkStatus());
+    if (ReadAll()) return Answer(absl::OkStatus());
     // A read may need the manifest first, and then a block.
-    if (may_wait) return AwaitRecords();
+    if (may_wait && FirstDownload() != nullptr) return AwaitRecords();
     for (int i = 0; i < response_.partitions_size(); ++i) {
-      if (places_[i].download != nullptr)
+      const Place& place = places_[i];
+      const absl::Status why = place.download != nullptr
+                                   ? Downloading()
+                                   : place.reader->CheckMayGrow();
+      if (!why.ok())
         *response_.mutable_partitions(i)->mutable_error() =
-            ToProto(Downloading());
+            ToProto(ForCaller(*context_, why));
     }
     Answer(absl::OkStatus());
   }

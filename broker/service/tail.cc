@@ -29,6 +29,9 @@ namespace {
 
 // Size of the records in one message. A larger record gets its own message.
 constexpr int64_t kBytesPerMessage = 256 * kKiB;
+constexpr char kResumeHint[] =
+    "call another broker with the last `next_offset` of each partition in "
+    "`positions`";
 
 // Removes the structured records after the first `most`, and returns the number
 // of the others. Encoded batches count their offsets.
@@ -79,10 +82,8 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
     });
   }
   void GoAway() override {
-    Stop(MakeError(
-        ErrorCode::kShuttingDown, "the broker is stopping",
-        "call another broker with the last `next_offset` of each partition in "
-        "`positions`"));
+    Stop(MakeError(ErrorCode::kShuttingDown, "the broker is stopping",
+                   kResumeHint));
   }
   void OnRulesChanged() override {
     const absl::Status allowed =
@@ -347,12 +348,22 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
         IsolationOf(request_.isolation()));
   }
 
+  // A broker that is cut off cannot relay to the next leader either.
+  absl::Status CheckReadersMayGrow() const {
+    if (waiting_ == nullptr) return absl::OkStatus();
+    for (const PartitionReader& reader : readers_)
+      RETURN_IF_ERROR(reader.CheckMayGrow());
+    return absl::OkStatus();
+  }
+
   void ArmHeartbeat() {
     timer_ = loop_->After(kHeartbeat, [weak = weak_from_this()] {
       const std::shared_ptr<TailCall> self = weak.lock();
       if (self == nullptr || self->ending_.finished) return;
       self->ArmHeartbeat();
       if (self->writing_) return;
+      if (const absl::Status cut = self->CheckReadersMayGrow(); !cut.ok())
+        return self->Stop(WithHint(cut, kResumeHint));
       self->beat_ = true;
       self->ContinueReading();
     });

@@ -7,7 +7,8 @@
 //
 // Before the first record, errors such as UNKNOWN_TOPIC, UNKNOWN_PARTITION and
 // OFFSET_OUT_OF_RANGE end the call. Later, an error of a partition is sent as a
-// message, and the other partitions continue.
+// message, and the other partitions continue. A leader that may have been
+// replaced ends the call with LEADER_NOT_AVAILABLE.
 #ifndef BARNABAS_BROKER_SERVICE_TAIL_H_
 #define BARNABAS_BROKER_SERVICE_TAIL_H_
 

@@ -23,6 +23,8 @@ namespace {
 // Maximum number of frames queued for a slow watcher.
 constexpr size_t kFramesMax = 256;
 constexpr int64_t kHeartbeatMinMs = 100;
+// After this time without a controller, the metadata may be outdated.
+constexpr absl::Duration kControllerSilenceMax = absl::Seconds(3);
 
 class WatchCall : public grpc::ServerWriteReactor<v1::WatchMetadataResponse>,
                   public MetadataWatcher,
@@ -30,8 +32,9 @@ class WatchCall : public grpc::ServerWriteReactor<v1::WatchMetadataResponse>,
                   public std::enable_shared_from_this<WatchCall> {
  public:
   WatchCall(MetadataNotifier* board, OpenStreams* streams,
-            env::EventLoop* timers, const access::Caller& caller)
-      : board_(board), streams_(streams), timers_(timers) {
+            const NodeContacts* contacts, env::EventLoop* timers,
+            const access::Caller& caller)
+      : board_(board), streams_(streams), contacts_(contacts), timers_(timers) {
     options_.listener = caller.listener;
     options_.caller = caller;
     SetCaller(caller);
@@ -153,10 +156,14 @@ class WatchCall : public grpc::ServerWriteReactor<v1::WatchMetadataResponse>,
     {
       absl::MutexLock lock(&mutex_);
       if (finished_ || end_.has_value()) return;
-      const absl::Duration idle = timers_->clock().Monotonic() - last_write_;
+      const absl::Duration now = timers_->clock().Monotonic();
+      const absl::Duration idle = now - last_write_;
+      const bool is_current =
+          contacts_->HeardControllerSince(now - kControllerSilenceMax);
       if (idle < heartbeat_) {
         next = heartbeat_ - idle;
-      } else if (!writing_) {
+      } else if (!writing_ && (is_current || !sent_heartbeat_)) {
+        sent_heartbeat_ = true;
         outgoing_.Clear();
         outgoing_.set_metadata_version(image_.version().value());
         Write();
@@ -190,6 +197,7 @@ class WatchCall : public grpc::ServerWriteReactor<v1::WatchMetadataResponse>,
 
   MetadataNotifier* const board_;
   OpenStreams* const streams_;
+  const NodeContacts* const contacts_;
   env::EventLoop* const timers_;
   view::WatchOptions options_;
   // Zero if the client wants no heartbeats.
@@ -202,6 +210,7 @@ class WatchCall : public grpc::ServerWriteReactor<v1::WatchMetadataResponse>,
   bool begun_ ABSL_GUARDED_BY(mutex_) = false;
   bool lagging_ ABSL_GUARDED_BY(mutex_) = false;
   bool writing_ ABSL_GUARDED_BY(mutex_) = false;
+  bool sent_heartbeat_ ABSL_GUARDED_BY(mutex_) = false;
   // When the last write began.
   absl::Duration last_write_ ABSL_GUARDED_BY(mutex_);
   bool finished_ ABSL_GUARDED_BY(mutex_) = false;
@@ -216,9 +225,11 @@ class WatchCall : public grpc::ServerWriteReactor<v1::WatchMetadataResponse>,
 }  // namespace
 
 grpc::ServerWriteReactor<v1::WatchMetadataResponse>* StartWatch(
-    MetadataNotifier* board, OpenStreams* streams, env::EventLoop* timers,
-    const access::Caller& caller, const v1::WatchMetadataRequest& request) {
-  auto call = std::make_shared<WatchCall>(board, streams, timers, caller);
+    MetadataNotifier* board, OpenStreams* streams, const NodeContacts* contacts,
+    env::EventLoop* timers, const access::Caller& caller,
+    const v1::WatchMetadataRequest& request) {
+  auto call =
+      std::make_shared<WatchCall>(board, streams, contacts, timers, caller);
   call->Begin(request);
   return call.get();
 }

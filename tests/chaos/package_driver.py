@@ -1,8 +1,9 @@
 """Runs a client of the Python package, like a driver of Kafka's clients.
 
 tests/kafka/drivers/README.md describes the producer and the member of a group.
-Two options select other clients:
+Three options select other clients:
 
+* With `topic`, a Reader prints the value of each record.
 * With `output_topic`, a Processor writes each record to that topic, as its
   offset, a space and its value.
 * With `transactional_id`, each line of the input is a transaction: a JSON list
@@ -74,6 +75,13 @@ def consume():
                      offsets=[(last.topic, last.partition, last.offset + 1)])
 
 
+def read():
+    with barnabas.Reader(**CONNECTION, topic=OPTIONS['topic'], begin='start',
+                         reconnect_timeout=TIMEOUT_S) as reader:
+        for record in reader:
+            emit('record', value=record.value.decode())
+
+
 def process():
     with barnabas.Processor(**CONNECTION, topics=OPTIONS['topics'],
                             group=OPTIONS['group'],
@@ -98,6 +106,8 @@ if __name__ == '__main__':
     try:
         if 'output_topic' in OPTIONS:
             process()
+        elif 'topic' in OPTIONS:
+            read()
         elif 'group' in OPTIONS:
             consume()
         elif 'transactional_id' in OPTIONS:

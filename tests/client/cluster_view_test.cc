@@ -17,6 +17,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
 #include "barnabas/v1/discovery.grpc.pb.h"
+#include "proto/types/error.h"
 #include "storage/env/system_clock.h"
 #include "storage/env/thread_event_loop.h"
 #include "tests/client/scripted/scripted_cluster.h"
@@ -302,10 +303,34 @@ TEST_F(SteppedViewTest, AnotherNodeIsAskedWhenTheFirstIsSlow) {
   EXPECT_EQ(next, cluster.Endpoint(1));
 }
 
+TEST_F(SteppedViewTest, ALeaderThatIsCutOffIsNotAskedForItsSuccessor) {
+  testing_client::ScriptedCluster cluster(2);
+  cluster.AddTopic("t", 1);
+  Start({cluster.Endpoint(0)});
+  loop_.PassUntil([this] { return Epoch() == 0; });
+  loop_.Run([this] {
+    const absl::Status cut_off =
+        MakeError(ErrorCode::kLeaderNotAvailable, "it reaches no other node");
+    const std::string leader = view_->AnyEndpoint();
+    for (int refusals = 0; refusals < 2; ++refusals) {
+      EXPECT_TRUE(view_->OnRefused("t", 0, leader, cut_off).has_value());
+      EXPECT_NE(view_->AnyEndpoint(), leader);
+    }
+  });
+}
+
 TEST_F(SteppedViewTest, AWatchWithoutItsHeartbeatsIsOpenedAgain) {
   Node node(true, /*sends_heartbeat=*/true);
   Start({node.Endpoint()});
   loop_.PassUntil([&node] { return node.watchers() == 2; });
+}
+
+TEST_F(SteppedViewTest, ANodeWhoseHeartbeatsHaveStoppedIsCalledLast) {
+  Node cut_off(true, /*sends_heartbeat=*/true);
+  Node other(true);
+  Start({cut_off.Endpoint(), other.Endpoint()});
+  loop_.PassUntil([&other] { return other.watchers() == 1; });
+  loop_.Run([&] { EXPECT_EQ(view_->AnyEndpoint(), other.Endpoint()); });
 }
 
 TEST_F(SteppedViewTest, AServerThatNeverSendsHeartbeatsMayBeSilent) {

@@ -15,6 +15,7 @@
 #include "broker/requests/batch_reads.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "proto/types/text.h"
 #include "storage/log/log_reader.h"
 
 namespace barnabas::broker {
@@ -62,6 +63,7 @@ class FetchCall : public std::enable_shared_from_this<FetchCall> {
   void ArmTimer(absl::Duration left,
                 std::shared_ptr<const access::Rules> rules);
   void End();
+  absl::Status CheckNotReplaced() const;
   void Respond(
       const absl::flat_hash_map<const FetchedPartition*, BatchRead*>& reads);
   void Refuse(FetchedPartition& fetched,
@@ -141,6 +143,8 @@ absl::Status FetchCall::Examine(const image::ClusterImage& image,
       fetched.partition->Serve(fetched.epoch, fetched.source);
   RETURN_IF_ERROR(context.fallback->ForReader(fetched.partition, now.status()));
   fetched.positions = *now;
+  if (fetched.offset > now->log_end)
+    RETURN_IF_ERROR(fetched.partition->CheckNotReplaced());
   if (fetched.offset < now->log_start || fetched.offset > now->log_end) {
     return log::OutOfRange(fetched.offset, {.log_start = now->log_start,
                                             .durable_end = now->durable_end,
@@ -281,6 +285,15 @@ void FetchCall::End() {
   Run();
 }
 
+absl::Status FetchCall::CheckNotReplaced() const {
+  // This saves the pass over all partitions while heartbeats are answered.
+  if (call_->context().table->contacts().HeardControllerSince(
+          call_->loop().clock().Monotonic() - absl::Seconds(1))) {
+    return absl::OkStatus();
+  }
+  return state_->CheckNotReplaced();
+}
+
 void FetchCall::Respond(
     const absl::flat_hash_map<const FetchedPartition*, BatchRead*>& reads) {
   answered_ = true;
@@ -289,6 +302,12 @@ void FetchCall::Respond(
     state_->StopAwaiting();
   }
   if (state_->closed()) return call_->Skip();
+  // One empty response tells a client that it has read everything here. Only a
+  // closed connection makes it ask another broker for the leader.
+  const absl::Status leads =
+      reads.empty() ? CheckNotReplaced() : absl::OkStatus();
+  if (state_->CountStale(!leads.ok()) > 1)
+    return call_->Close(AsStd(leads.message()));
   if (state_->incremental()) {
     examined_ = state_->changed();
     std::sort(

@@ -18,6 +18,8 @@ absl::Status FindEndOfEpoch(
       const Partition::Positions now,
       partition.Serve(LeaderEpochOfRequest(asked.current_leader_epoch)));
   const LeaderEpoch epoch(asked.leader_epoch);
+  // The consumer may have read from a later leader.
+  if (epoch > now.epoch) RETURN_IF_ERROR(partition.CheckNotReplaced());
   // Only these have no answer, because Java's consumer then resets its
   // position.
   if (epoch < LeaderEpoch(0) || epoch > now.epoch) return absl::OkStatus();

@@ -10,6 +10,7 @@
 
 #include "broker/partition/batch_verification.h"
 #include "broker/partition/log_report.h"
+#include "broker/requests/partition_reader.h"
 #include "proto/types/error.h"
 #include "proto/types/units.h"
 #include "tests/broker/replication/copying_cluster.h"
@@ -316,6 +317,31 @@ TEST_F(WrongLeaderTest, ALeaderWithoutAControllerBeginsNoHandover) {
   cluster_.Produce(1, 9);
   cluster_.RunFor(absl::Milliseconds(500));
   EXPECT_EQ(cluster_.FactsOf(1).log_end, Offset(25));
+}
+
+TEST_F(WrongLeaderTest, ALeaderThatMayBeReplacedSendsReadersAwayAtItsEnd) {
+  const std::shared_ptr<Partition> leader = cluster_.PartitionOn(1);
+  v1::Position beyond;
+  beyond.set_offset(25);
+  // These are the answers to three readers: at the end, beyond it, and beyond
+  // it with the epoch of a later leader.
+  const auto answers = [&] {
+    return std::vector{
+        CodeOf(PartitionReader(leader, Offset(20), {}).CheckMayGrow()),
+        CodeOf(ResolvePosition(*leader, beyond, {}).WithoutWaiting().status()),
+        CodeOf(CheckNotTruncated(*leader, LeaderEpoch(1), Offset(25)))};
+  };
+  cluster_.SetControllerDelay(absl::Hours(1));
+  cluster_.TableOf(1).contacts().OnController(
+      cluster_.scheduler()->clock()->Monotonic());
+  cluster_.RunFor(absl::Seconds(10));
+  EXPECT_THAT(answers(), testing::ElementsAre(CodeOf(absl::OkStatus()),
+                                              ErrorCode::kOffsetOutOfRange,
+                                              ErrorCode::kLogTruncated));
+  cluster_.Isolate(3, true);
+  cluster_.RunFor(absl::Seconds(4));
+  EXPECT_THAT(answers(), testing::Each(ErrorCode::kLeaderNotAvailable));
+  EXPECT_OK(PartitionReader(leader, Offset(15), {}).CheckMayGrow());
 }
 
 TEST_F(WrongLeaderTest, ALeaderThatReachesNobodyStopsAcknowledging) {
