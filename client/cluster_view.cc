@@ -232,6 +232,8 @@ void ClusterView::End(uint64_t inquiry, const absl::Status& status) {
     failures_ = 0;
     ArmTimer(deps_.options.metadata_age_max);
   } else {
+    // The other nodes may all be down.
+    suspect_.clear();
     ++turn_;
     ++failures_;
     wanted_ = true;

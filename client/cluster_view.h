@@ -106,7 +106,8 @@ class ClusterView {
   // Selects the first node of a round. Changes when a node fails or is slow.
   uint64_t turn_;
   // The last node that knew no leader, or whose watch became silent. It is
-  // called last, because a broker that is cut off answers with old metadata.
+  // called last until a round fails, because a broker that is cut off answers
+  // with old metadata.
   std::string suspect_;
   // A refresh was requested since the present round began.
   bool wanted_ = false;

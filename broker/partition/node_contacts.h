@@ -24,10 +24,12 @@ class NodeContacts {
   void OnController(absl::Duration time) {
     controller_ns_.store(absl::ToInt64Nanoseconds(time),
                          std::memory_order_relaxed);
+    absl::MutexLock lock(&mutex_);
+    controller_.Note(time);
   }
   void OnFollower(BrokerId follower, absl::Duration time) {
     absl::MutexLock lock(&mutex_);
-    followers_[follower] = std::max(followers_[follower], time);
+    followers_[follower].Note(time);
   }
 
   bool HeardControllerSince(absl::Duration time) const {
@@ -41,16 +43,43 @@ class NodeContacts {
     absl::MutexLock lock(&mutex_);
     return std::any_of(
         followers_.begin(), followers_.end(), [&](const auto& each) {
-          return each.second >= time &&
+          return each.second.last >= time &&
                  std::count(followers.begin(), followers.end(), each.first) > 0;
         });
   }
 
+  // Like HeardAnySince, but a contact that was interrupted counts only after it
+  // has lasted again. A broker that was paused first reads old messages.
+  bool IsInTouchSince(BrokerId follower, absl::Duration time) const {
+    absl::MutexLock lock(&mutex_);
+    const auto found = followers_.find(follower);
+    return !controller_.IsKnown() || controller_.HasLastedUntil(time) ||
+           (found != followers_.end() && found->second.HasLastedUntil(time));
+  }
+
  private:
+  struct Contact {
+    static constexpr absl::Duration kGapMax = absl::Seconds(2);
+    static constexpr absl::Duration kSettling = absl::Seconds(1);
+
+    void Note(absl::Duration time) {
+      if (IsKnown() && time - last > kGapMax) settled = time + kSettling;
+      last = std::max(last, time);
+    }
+    bool IsKnown() const { return last != -absl::InfiniteDuration(); }
+    bool HasLastedUntil(absl::Duration time) const {
+      return last >= std::max(time, settled);
+    }
+
+    absl::Duration last = -absl::InfiniteDuration();
+    absl::Duration settled = -absl::InfiniteDuration();
+  };
+
   // Before the first contact, the broker leads nothing.
   std::atomic<int64_t> controller_ns_{INT64_MAX};
   mutable absl::Mutex mutex_;
-  std::map<BrokerId, absl::Duration> followers_ ABSL_GUARDED_BY(mutex_);
+  Contact controller_ ABSL_GUARDED_BY(mutex_);
+  std::map<BrokerId, Contact> followers_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace barnabas::broker

@@ -226,12 +226,10 @@ absl::Status Partition::CheckNotReplaced() const {
   const absl::Duration since =
       deps_.loop->clock().Monotonic() -
       absl::Milliseconds(now->settings.broker_session_timeout_ms);
-  if (deps_.contacts->HeardControllerSince(since)) return absl::OkStatus();
   const replica::Members& members = now->leadership.members;
   for (const auto* electable : {&members.isr, &members.eligible}) {
     for (const BrokerId broker : *electable) {
-      if (broker == deps_.self ||
-          deps_.contacts->HeardAnySince({broker}, since))
+      if (broker == deps_.self || deps_.contacts->IsInTouchSince(broker, since))
         continue;
       return MakeError(
           ErrorCode::kLeaderNotAvailable,

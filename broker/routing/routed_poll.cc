@@ -217,6 +217,7 @@ class RoutedPoll : public std::enable_shared_from_this<RoutedPoll> {
         failed = true;
       }
     }
+    if (kind == Round::kWait && bytes_ == 0) RefuseIfReplaced();
     if (kind != Round::kFirst || request_.positions_only()) return Answer();
     // Leaders stop a little below their share, so a small rest is normal.
     const bool has_room =
@@ -225,6 +226,17 @@ class RoutedPoll : public std::enable_shared_from_this<RoutedPoll> {
       return Run(Round::kMore, std::move(more));
     if (bytes_ > 0 || failed || Now() >= wait_until_) return Answer();
     Run(Round::kWait, entries);
+  }
+
+  // If this broker is cut off, the next poll would find no other leader either.
+  void RefuseIfReplaced() {
+    for (v1::FetchedPartition& entry : *response_.mutable_partitions()) {
+      const std::shared_ptr<Partition> here =
+          context_->table->Find({topic_id_, PartitionIndex(entry.partition())});
+      if (here == nullptr || entry.has_error()) continue;
+      const absl::Status leads = here->CheckNotReplaced();
+      if (!leads.ok()) *entry.mutable_error() = ToProto(leads);
+    }
   }
 
   // Gives later polls more time if a leader has not answered the first round,

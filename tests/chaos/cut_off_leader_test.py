@@ -74,7 +74,7 @@ def send_to_all(producer, readers, value):
 
 
 def error_of_poll(cluster, broker, offset):
-    request = {'topic': {'name': TOPIC},
+    request = {'topic': {'name': TOPIC}, 'wait_ms': 100,
                'partitions': [{'begin': {'offset': offset}}]}
     answer = cluster.call(broker, 'rpc', 'Poll', '-d', json.dumps(request))
     return json.loads(answer.stdout)['partitions'][0]['error']['code']
@@ -121,8 +121,10 @@ class CutOffLeaderTest(unittest.TestCase):
                      lambda: count_heartbeats(cluster, leader) > 1, PATIENCE)
             cut_off(cluster, leader)
             send_to_all(producer, readers, 'after')
-            self.assertEqual(error_of_poll(cluster, leader, 2),
-                             'ERROR_CODE_LEADER_NOT_AVAILABLE')
+            # The first offset is its end, and the second is its successor's.
+            for offset in (1, 2):
+                self.assertEqual(error_of_poll(cluster, leader, offset),
+                                 'ERROR_CODE_LEADER_NOT_AVAILABLE')
             self.assertLessEqual(count_heartbeats(cluster, leader), 1)
             self.assertNotEqual(tail.process.wait(PATIENCE), 0)
             self.assertIn('may lead partition 0', tail.log())

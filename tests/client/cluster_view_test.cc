@@ -333,6 +333,20 @@ TEST_F(SteppedViewTest, ANodeWhoseHeartbeatsHaveStoppedIsCalledLast) {
   loop_.Run([&] { EXPECT_EQ(view_->AnyEndpoint(), other.Endpoint()); });
 }
 
+TEST_F(SteppedViewTest, ASuspectIsAskedWhenNoOtherNodeAnswers) {
+  Node node(false);
+  const std::string ended = Node(false).Endpoint();
+  Start({node.Endpoint(), ended});
+  loop_.PassUntil([this] { return Epoch() == 1; });
+  node.Move();
+  loop_.Run([&] {
+    view_->OnRefused("t", 0, node.Endpoint(),
+                     MakeError(ErrorCode::kLeaderNotAvailable, "no leader"));
+    view_->Refresh();
+  });
+  loop_.PassUntil([this] { return Epoch() == 2; });
+}
+
 TEST_F(SteppedViewTest, AServerThatNeverSendsHeartbeatsMayBeSilent) {
   Node node(true);
   Start({node.Endpoint()});

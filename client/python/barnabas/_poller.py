@@ -351,6 +351,9 @@ class Poller(Source):
     def _on_fetched(self, partition: _Partition, fetched: Message,
                     age: float) -> None:
         if error := _errors.from_item(fetched):
+            # The broker that has named this leader may be cut off with it.
+            if error.code == ErrorCode.LEADER_NOT_AVAILABLE:
+                self.cluster.avoid(self.cluster.entry, failed=False)
             self._on_failure(partition, error)
             return
         partition.failures = 0

@@ -342,6 +342,15 @@ TEST_F(WrongLeaderTest, ALeaderThatMayBeReplacedSendsReadersAwayAtItsEnd) {
   cluster_.RunFor(absl::Seconds(4));
   EXPECT_THAT(answers(), testing::Each(ErrorCode::kLeaderNotAvailable));
   EXPECT_OK(PartitionReader(leader, Offset(15), {}).CheckMayGrow());
+
+  // The first messages after a pause may be from before the election.
+  NodeContacts& contacts = cluster_.TableOf(1).contacts();
+  const absl::Duration now = cluster_.scheduler()->clock()->Monotonic();
+  contacts.OnController(now);
+  contacts.OnFollower(BrokerId(3), now);
+  EXPECT_THAT(answers(), testing::Each(ErrorCode::kLeaderNotAvailable));
+  contacts.OnController(now + absl::Seconds(1));
+  EXPECT_OK(leader->CheckNotReplaced());
 }
 
 TEST_F(WrongLeaderTest, ALeaderThatReachesNobodyStopsAcknowledging) {
