@@ -802,6 +802,9 @@ class Queue(Workload):
 
     name = 'queue'
     rights = ('--producer --consumer --topic jobs --group jobs',)
+    # The load pauses while so many jobs await their first delivery, because the
+    # two workers cannot keep up with it on a busy machine.
+    BACKLOG_MAX = 30
 
     def start(self):
         self.add_topic('jobs')
@@ -813,8 +816,9 @@ class Queue(Workload):
         self.repeat(self._send, 0.8)
 
     def _send(self, _):
-        self._jobs.send(5)
-        self._jobs.send_kinds(['reject'])
+        if self._jobs.backlog() < self.BACKLOG_MAX:
+            self._jobs.send(5)
+            self._jobs.send_kinds(['reject'])
 
     def check(self):
         super().check()

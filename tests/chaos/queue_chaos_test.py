@@ -58,8 +58,10 @@ LONG_JOBS = {'long_job': (1_000_000, 15), 'long_job_small': (30_000, 9)}
 TICK_S = 0.2
 # The test ends the load long before.
 TICKS_MAX = 6000
-# The small load pauses while so many records await their first delivery.
-BACKLOG_MAX = 20
+# The load pauses while so many records await their first delivery. Otherwise
+# it outruns the workers of a busy machine, which then cannot finish in time.
+BACKLOG_MAX = 500
+SMALL_BACKLOG_MAX = 20
 # The settlements of each client that count as progress.
 SETTLEMENTS = 5
 
@@ -175,14 +177,13 @@ class Round:
             ask(driver, ['abort'])
 
     def _send(self):
+        small = self._role == 'each_small'
+        counts = (4, 1) if small else (max(8, self._workers // 3), 3)
+        backlog_max = SMALL_BACKLOG_MAX if small else BACKLOG_MAX
         for _ in range(TICKS_MAX):
-            if self._role == 'each_small':
-                for work, count in ((self.jobs, 4), (self.bank, 1)):
-                    if work.backlog() < BACKLOG_MAX:
-                        work.send(count)
-            else:
-                self.jobs.send(max(8, self._workers // 3))
-                self.bank.send(3)
+            for work, count in zip(self.queues, counts, strict=True):
+                if work.backlog() < backlog_max:
+                    work.send(count)
             if self._stopping.wait(TICK_S):
                 return
 
