@@ -298,6 +298,9 @@ class Groups(Workload):
     rights = tuple(f"--producer --consumer --topic {topic} --group 'group-*'"
                    for topic in TOPICS)
     KEYS = 8
+    # The load pauses while a member lags by so many records of the first topic.
+    # Python's member commits each batch, which is slow on a busy machine.
+    LAG_MAX = 200
 
     def start(self):
         self.add_topic(self.TOPICS[0])
@@ -317,7 +320,16 @@ class Groups(Workload):
                 session_timeout_ms=6000, **options))
         self.repeat(self._send, 0.8)
 
+    def _lag(self):
+        sent = sum(len(each.sent) for each in self._producers.values())
+        return sent // len(self.TOPICS) - min(
+            sum(each['topic'] == self.TOPICS[0]
+                for each in member.events('record'))
+            for member in self._members.values())
+
     def _send(self, number):
+        if self._lag() >= self.LAG_MAX:
+            return
         for name, producer in self._producers.items():
             producer.send([
                 clients.Record(topic, str(key), f'{name}-{number}',
