@@ -211,13 +211,15 @@ std::optional<internal::v1::LogReport> Partition::Report(
   return report;
 }
 
-bool Partition::IsCutOff(const Published& now) const {
+bool Partition::IsCutOff(const Published& now,
+                         NodeContacts::Evidence evidence) const {
   const Leadership& leadership = now.leadership;
   return deps_.contacts != nullptr && leadership.members.isr.size() > 1 &&
          !deps_.contacts->HeardAnySince(
              leadership.members.isr,
              deps_.loop->clock().Monotonic() -
-                 absl::Milliseconds(now.settings.broker_session_timeout_ms));
+                 absl::Milliseconds(now.settings.broker_session_timeout_ms),
+             evidence);
 }
 
 absl::Status Partition::CheckNotReplaced() const {
@@ -229,7 +231,9 @@ absl::Status Partition::CheckNotReplaced() const {
   const replica::Members& members = now->leadership.members;
   for (const auto* electable : {&members.isr, &members.eligible}) {
     for (const BrokerId broker : *electable) {
-      if (broker == deps_.self || deps_.contacts->IsInTouchSince(broker, since))
+      if (broker == deps_.self ||
+          deps_.contacts->HeardAnySince({broker}, since,
+                                        NodeContacts::Evidence::kLasting))
         continue;
       return MakeError(
           ErrorCode::kLeaderNotAvailable,
@@ -467,7 +471,12 @@ absl::Status Partition::CheckProduce(const ProducedBatch& batch) const {
             ", min.insync.replicas is ", needed),
         "wait for replicas to catch up, or lower min.insync.replicas");
   }
-  if (!all && IsCutOff(*now_)) {
+  // A batch without an acknowledgement is not sent again, so a refusal would
+  // lose it even if this broker still leads.
+  const auto evidence = batch.acks == v1::ACKS_NONE
+                            ? NodeContacts::Evidence::kAnyMessage
+                            : NodeContacts::Evidence::kLasting;
+  if (!all && IsCutOff(*now_, evidence)) {
     return MakeError(
         ErrorCode::kLeaderNotAvailable,
         absl::StrCat("this broker reaches neither a controller nor an in-sync "

@@ -224,7 +224,9 @@ class Partition : public std::enable_shared_from_this<Partition>,
       internal::v1::LogReport::History at_start) const;
   // Whether this broker leads with in-sync followers, and has heard neither
   // from them nor from a controller for a session timeout.
-  bool IsCutOff() const { return IsCutOff(*Snapshot()); }
+  bool IsCutOff() const {
+    return IsCutOff(*Snapshot(), NodeContacts::Evidence::kAnyMessage);
+  }
   // Returns LEADER_NOT_AVAILABLE if this broker leads, and has heard neither
   // from a controller nor from some replica that may be elected for a session
   // timeout. It then commits nothing, and does not know where the partition
@@ -358,7 +360,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
 
   CachedBatches ReadCache(std::optional<LeaderEpoch> epoch, Offset from,
                           Offset end, int64_t bytes_max) const;
-  bool IsCutOff(const Published& now) const;
+  bool IsCutOff(const Published& now, NodeContacts::Evidence evidence) const;
   absl::Status RunWork(LogWork work);
   // Applies the recorded trim to the log of the leader, up to `limit`. Returns
   // whether the log start has moved.

@@ -316,6 +316,8 @@ void PartitionTable::Update(const image::ClusterImage& image,
       const image::TopicState& topic = *image.FindTopic(key.topic);
       if (known->topic != key.topic) {
         *known = {key.topic, SettingsFor(image, topic)};
+        contacts_.SetSessionTimeout(
+            absl::Milliseconds(known->settings.broker_session_timeout_ms));
       }
       Leadership leadership =
           LeadershipOf(image, *state, known->settings.min_insync_replicas);

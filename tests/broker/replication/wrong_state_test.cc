@@ -366,11 +366,41 @@ TEST_F(WrongLeaderTest, ALeaderThatReachesNobodyStopsAcknowledging) {
   EXPECT_THAT(cluster_.AnswerTo(9),
               support::HasErrorCode(ErrorCode::kLeaderNotAvailable));
 
+  // After a pause, it first reads messages from before its replacement.
+  NodeContacts& contacts = cluster_.TableOf(1).contacts();
+  contacts.OnController(cluster_.scheduler()->clock()->Monotonic());
+  contacts.OnFollower(BrokerId(2), cluster_.scheduler()->clock()->Monotonic());
+  cluster_.Produce(1, 11, v1::ACKS_LEADER);
+  cluster_.RunFor(absl::Milliseconds(100));
+  EXPECT_THAT(cluster_.AnswerTo(11),
+              support::HasErrorCode(ErrorCode::kLeaderNotAvailable));
+  // It may still lead, and nobody would send this batch again.
+  const Offset end = cluster_.FactsOf(1).log_end;
+  cluster_.Produce(1, 12, v1::ACKS_NONE);
+  cluster_.RunFor(absl::Milliseconds(100));
+  EXPECT_GT(cluster_.FactsOf(1).log_end, end);
+
   cluster_.Elect(1, {1});
   cluster_.RunFor(absl::Milliseconds(100));
   cluster_.Produce(1, 10, v1::ACKS_LEADER);
   cluster_.RunFor(absl::Milliseconds(100));
   EXPECT_OK(cluster_.AnswerTo(10)) << "no other replica can lead";
+}
+
+TEST(NodeContactsTest, TheSessionTimeoutDecidesWhichPauseLeavesADoubt) {
+  const auto is_trusted = [](int timeout_ms, int pause_ms) {
+    const absl::Duration resumed = absl::Milliseconds(pause_ms);
+    NodeContacts contacts;
+    contacts.SetSessionTimeout(absl::Milliseconds(timeout_ms));
+    contacts.OnController(absl::ZeroDuration());
+    contacts.OnController(resumed);
+    return contacts.HeardAnySince({}, resumed,
+                                  NodeContacts::Evidence::kLasting);
+  };
+  EXPECT_TRUE(is_trusted(20000, 2300));
+  EXPECT_FALSE(is_trusted(3000, 2300));
+  EXPECT_FALSE(is_trusted(1000, 1350));
+  EXPECT_TRUE(is_trusted(600, 550)) << "this is the usual interval";
 }
 
 TEST_F(WrongLeaderTest, TheEndBecomesKnownWhenTheLeaderFallsBelowTheMinimum) {
