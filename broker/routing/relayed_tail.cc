@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "broker/requests/listener_addresses.h"
+#include "broker/requests/partition_reader.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/status_macros.h"
 #include "proto/types/units.h"
 
 namespace barnabas::broker {
@@ -34,6 +36,19 @@ std::optional<v1::TailResponse> RelayedTail::Next() {
   }
   if (messages_.empty() && std::exchange(idle_, false)) StartPolls();
   return message;
+}
+
+absl::Status RelayedTail::CheckMayGrow() const {
+  for (const auto& [partition, cursor] : cursors_) {
+    std::shared_ptr<Partition> here =
+        deps_.context->table->Find({deps_.topic_id, PartitionIndex(partition)});
+    if (here == nullptr) continue;
+    const PartitionReader reader(std::move(here), Offset(cursor.next),
+                                 std::nullopt, ReadFrom::kLeader,
+                                 IsolationOf(deps_.isolation));
+    RETURN_IF_ERROR(reader.CheckMayGrow());
+  }
+  return absl::OkStatus();
 }
 
 void RelayedTail::Stop() {

@@ -53,6 +53,9 @@ class RelayedTail : public std::enable_shared_from_this<RelayedTail> {
   std::optional<v1::TailResponse> Next();
   // Whether all partitions have ended, and their messages were taken.
   bool IsDone() const { return cursors_.empty() && messages_.empty(); }
+  // Returns the error of PartitionReader::CheckMayGrow, because this broker may
+  // have become the leader of a partition since the call began.
+  absl::Status CheckMayGrow() const;
   // The size of the messages that wait for Next.
   int64_t waiting_bytes() const { return waiting_bytes_; }
   // Cancels the polls. Nothing is called back afterwards.

@@ -350,6 +350,7 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
 
   // A broker that is cut off cannot relay to the next leader either.
   absl::Status CheckReadersMayGrow() const {
+    RETURN_IF_ERROR(relayed_->CheckMayGrow());
     if (waiting_ == nullptr) return absl::OkStatus();
     for (const PartitionReader& reader : readers_)
       RETURN_IF_ERROR(reader.CheckMayGrow());

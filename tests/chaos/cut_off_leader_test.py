@@ -56,10 +56,10 @@ class Clients:
                 prefix=self._prefix, request_timeout_ms=5000))
               for name in rotation.share(clients.MAIN))]
 
-    def tail(self):
-        """The records of the call are dropped, because they are no events."""
+    def tail(self, name):
+        """Its messages go to the log, because they are no events."""
         request = json.dumps({'topic': {'name': TOPIC}})
-        return self._start('tail', 'sh', '-c', 'exec "$@" > /dev/null', 'sh',
+        return self._start(name, 'sh', '-c', 'exec "$@" >&2', 'sh',
                            *self._cli, 'rpc', 'Tail', '-d', request)
 
 
@@ -87,6 +87,16 @@ def count_heartbeats(cluster, broker):
     return watched.stdout.count('metadataVersion') - 1
 
 
+def tail_before_election(cluster, started, follower):
+    """Returns a Tail that `follower` relayed before it became the leader."""
+    tail = started.tail('relayed')
+    wait_for('a heartbeat of Tail', lambda: 'heartbeat' in tail.log(), PATIENCE)
+    cluster.call(follower, 'partition', 'transfer-leader', f'{TOPIC}:0',
+                 '--to', str(follower))
+    wait_for('the transfer', lambda: cluster.leaders() == [follower], PATIENCE)
+    return tail
+
+
 def cut_off(cluster, leader):
     links = [(cluster.name(leader), cluster.name(other))
              for other in ALL_NODES if other != leader]
@@ -112,9 +122,14 @@ class CutOffLeaderTest(unittest.TestCase):
             cluster.broker_ports['kafka'] = KAFKA_PORT
             cluster.set_up()
             cluster.create_topic(1)
-            [leader] = wait_for('the leader', cluster.leaders, PATIENCE)
+            [first] = wait_for('the leader', cluster.leaders, PATIENCE)
+            leader = min(set(BROKERS) - {first})
+            cluster.call(leader, 'config', 'set',
+                         'auto.leader.rebalance.enable=false')
             started = Clients(cluster, leader, cleanup)
-            tail, readers = started.tail(), started.readers()
+            tails = [tail_before_election(cluster, started, leader),
+                     started.tail('direct')]
+            readers = started.readers()
             producer = started.cli('produce', TOPIC, '--acks', 'leader', '-q')
             send_to_all(producer, readers, 'before')
             wait_for('heartbeats',
@@ -126,8 +141,9 @@ class CutOffLeaderTest(unittest.TestCase):
                 self.assertEqual(error_of_poll(cluster, leader, offset),
                                  'ERROR_CODE_LEADER_NOT_AVAILABLE')
             self.assertLessEqual(count_heartbeats(cluster, leader), 1)
-            self.assertNotEqual(tail.process.wait(PATIENCE), 0)
-            self.assertIn('may lead partition 0', tail.log())
+            for tail in tails:
+                self.assertNotEqual(tail.process.wait(PATIENCE), 0, tail.name)
+                self.assertIn('may lead partition 0', tail.log())
 
 
 if __name__ == '__main__':
