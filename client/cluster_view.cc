@@ -138,6 +138,7 @@ absl::Status ClusterView::AccessRefusalOf(const std::string& topic) const {
 
 void ClusterView::Begin() {
   wanted_ = false;
+  asked_.clear();
   began_ = deps_.loop->clock().Monotonic();
   AskNext();
   ArmTimer(kPatience);
@@ -145,15 +146,12 @@ void ClusterView::Begin() {
 
 void ClusterView::AskNext() {
   const std::vector<std::string> endpoints = Endpoints();
-  const auto is_asked = [this](const std::string& endpoint) {
-    return std::any_of(
-        inquiries_.begin(), inquiries_.end(),
-        [&endpoint](const auto& asked) { return asked.second == endpoint; });
-  };
-  const auto next =
-      std::find_if_not(endpoints.begin(), endpoints.end(), is_asked);
+  const auto next = std::find_if_not(
+      endpoints.begin(), endpoints.end(),
+      [this](const std::string& each) { return asked_.contains(each); });
   if (next == endpoints.end()) return;
   const std::string& endpoint = *next;
+  asked_.insert(endpoint);
   const uint64_t inquiry = ++last_inquiry_;
   inquiries_[inquiry] = endpoint;
   auto stub =

@@ -103,6 +103,8 @@ class ClusterView {
   // Empty if there is no round.
   std::map<uint64_t, std::string> inquiries_;
   uint64_t last_inquiry_ = 0;
+  // A round asks each node once, so that two nodes that hang cannot take turns.
+  std::set<std::string> asked_;
   // Selects the first node of a round. Changes when a node fails or is slow.
   uint64_t turn_;
   // The last node that knew no leader, or whose watch became silent. It is

@@ -54,6 +54,11 @@ class Node final : public v1::Discovery::Service {
     absl::MutexLock lock(&mutex_);
     ++epoch_;
   }
+  // Makes DescribeCluster fail.
+  void Refuse() {
+    absl::MutexLock lock(&mutex_);
+    refuses_ = true;
+  }
   // Ends all streams.
   void End() {
     absl::MutexLock lock(&mutex_);
@@ -80,6 +85,7 @@ class Node final : public v1::Discovery::Service {
                                v1::DescribeClusterResponse* response) override {
     absl::MutexLock lock(&mutex_);
     ++rounds_;
+    if (refuses_) return {grpc::StatusCode::UNAVAILABLE, "not now"};
     response->set_metadata_version(epoch_);
     v1::BrokerInfo* broker = response->add_brokers();
     broker->set_id(1);
@@ -144,6 +150,7 @@ class Node final : public v1::Discovery::Service {
   int rounds_ ABSL_GUARDED_BY(mutex_) = 0;
   int opened_ ABSL_GUARDED_BY(mutex_) = 0;
   int ended_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool refuses_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 class ClusterViewTest : public ::testing::Test {
@@ -345,6 +352,18 @@ TEST_F(SteppedViewTest, ASuspectIsAskedWhenNoOtherNodeAnswers) {
     view_->Refresh();
   });
   loop_.PassUntil([this] { return Epoch() == 2; });
+}
+
+TEST_F(SteppedViewTest, TwoNodesThatFailDoNotKeepTheThirdFromBeingAsked) {
+  testing_client::ScriptedCluster hanging(1);
+  hanging.Pause(0);
+  Node failing(false);
+  failing.Refuse();
+  Node intact(false);
+  Start({hanging.Endpoint(0), failing.Endpoint(), intact.Endpoint()});
+  loop_.PassUntil([this] { return Epoch() == 1; });
+  // A second round begins with it if the first call expires on a slow machine.
+  EXPECT_LE(failing.rounds(), 2);
 }
 
 TEST_F(SteppedViewTest, AServerThatNeverSendsHeartbeatsMayBeSilent) {
