@@ -297,7 +297,10 @@ class Poller(Source):
     def _start_poll(self, leader: int, address: str, routing: int,
                     numbers: list[int]) -> _Poll:
         partitions = [self._partitions[number] for number in numbers]
-        wait = _WAIT_S if all(each.caught_up for each in partitions) else 0
+        # A leader that is cut off refuses only calls that wait, so a retry
+        # without a wait would seem to succeed.
+        wait = _WAIT_S if all(each.caught_up or each.failures
+                              for each in partitions) else 0
         # A leader that reports an error may also need more time.
         failures = max(each.failures for each in partitions)
         timeout = wait + max(_ANSWER_S * min(failures + 1, 15),

@@ -418,6 +418,26 @@ class ConsumerTest(ScriptedCase):
                                        consumer.records(timeout=0))
 
 
+class ReaderTest(ScriptedCase):
+
+    def test_a_leader_that_is_cut_off_does_not_look_like_an_idle_topic(self):
+        polls = []
+
+        def poll(request, _):
+            """Like a real leader, it refuses only the calls that wait."""
+            polls.append(request.wait_ms)
+            if len(polls) == 50:
+                return {'partitions': [refusal(ErrorCode.INVALID_REQUEST)]}
+            return {'partitions': [refusal(ErrorCode.LEADER_NOT_AVAILABLE)
+                                   if request.wait_ms else {}]}
+        self.broker.Poll = poll
+        self.broker.ListOffsets = lambda *_: {'partitions': [{}]}
+        with barnabas.Reader(self.broker.address, 't',
+                             reconnect_timeout=0.5) as reader:
+            self.assertRaisesRegex(barnabas.UnavailableError,
+                                   'LEADER_NOT_AVAILABLE', list, reader)
+
+
 class AdminTest(ScriptedCase):
 
     def test_a_change_without_an_answer_is_not_repeated(self):
