@@ -147,8 +147,7 @@ class RunningClusterTest(unittest.TestCase):
             'remote status 2>&1', check=False))
         intact = self.corrupt(chunk)
         nodes.cli(f'topic alter stale {EVICTING} --yes')
-        nodes.wait_for('the eviction', lambda: not any(
-            nodes.local_bytes(node, 'stale') for node in nodes.brokers))
+        nodes.await_empty_disks('stale')
         self.assertEqual(intact, self.store.get(chunk))
         self.assertEqual(['of-stale'], nodes.lines('stale'))
         self.assertGreater(
@@ -159,8 +158,7 @@ class RunningClusterTest(unittest.TestCase):
         chunk = self.uploaded('broken', EVICTING)
         self.uploaded('other', TIERED)
         nodes.await_eviction('broken')
-        nodes.wait_for('the eviction', lambda: not any(
-            nodes.local_bytes(node, 'broken') for node in nodes.brokers))
+        nodes.await_empty_disks('broken')
         intact = self.corrupt(chunk)
         self.assertIn(chunk, nodes.cli('consume broken -o start -e 2>&1',
                                        check=False))

@@ -357,6 +357,8 @@ class FaultsTest(SharedCluster):
     def test_settings_cannot_drop_the_history_by_accident(self):
         nodes = self.nodes
         topic_id = self.evicted('kept')
+        # The end of tiering keeps the records that any replica has.
+        nodes.await_empty_disks('kept')
         for setting, message in (
                 ('remote.storage.enable=false', 'delete.on.disable'),
                 ('cleanup.policy=compact', 'cannot become compacted')):

@@ -167,7 +167,12 @@ class Nodes(contextlib.ExitStack):
                 total += path.stat().st_size
         return total
 
+    def await_empty_disks(self, topic):
+        self.wait_for(f'the eviction of {topic} everywhere', lambda: not any(
+            self.local_bytes(node, topic) for node in self.brokers))
+
     def await_eviction(self, topic):
+        """Waits for the leaders. Followers may still have the records."""
         self.wait_for(f'the eviction of {topic}', lambda: all(
             'logEnd' in each and each.get('localStart', '0') == each['logEnd']
             for each in self.partitions(topic)))
