@@ -82,8 +82,18 @@ class Namespace:
 
     def barnabas(self, *words):
         """Runs the command line in a ready broker, and returns its JSON."""
-        return json.loads(self.kubectl('exec', 'svc/barnabas', '--', 'barnabas',
-                                       *words, '-o', 'json').stdout)
+        def connect():
+            done = self.kubectl('exec', 'svc/barnabas', '--', 'barnabas',
+                                *words, '-o', 'json', check=False)
+            # On a loaded machine, the TLS handshake can time out.
+            if '"message":"cannot reach ' in done.stderr:
+                print(done.stderr)
+                return None
+            return done
+        done = wait_for(f'a connection for {words}', connect, TIMEOUT_S)
+        assert done.returncode == 0, (
+            f'{words} ended with {done.returncode}: {done.stdout}{done.stderr}')
+        return json.loads(done.stdout)
 
     def stream(self, *words, on_line=None):
         stream = Stream(['kubectl', '-n', self.name, *words], on_line)
