@@ -564,6 +564,7 @@ Leadership PartitionTable::LeadershipOf(const image::ClusterImage& image,
       leadership.members.trimmed = state.log_start;
     leadership.members.isr = state.isr;
     leadership.members.eligible = state.elr;
+    leadership.members.synced = state.synced;
     leadership.members.needed = leadership.needed;
     for (const BrokerId id : state.replicas) {
       const image::BrokerState* broker = image.FindBroker(id);

@@ -257,6 +257,13 @@ bool LeaderState::MustEndEligibility(absl::Duration now) const {
              [this](BrokerId id) { return LiveEpoch(id).has_value(); });
 }
 
+bool LeaderState::MustReportSynced() const {
+  // Earlier leaders may have committed more than this one knows.
+  return !members_.synced && options_.flush == FlushMode::kDisk &&
+         members_.eligible.empty() && LiveEpoch(options_.self).has_value() &&
+         IsDurableOnAll(std::max(high_watermark_, epoch_start_));
+}
+
 std::optional<IsrProposal> LeaderState::Propose(absl::Duration now) {
   if (now < propose_after_) return std::nullopt;
   if (open_.has_value()) {
@@ -278,7 +285,8 @@ std::optional<IsrProposal> LeaderState::Propose(absl::Duration now) {
     isr.push_back(broker);
     changed = true;
   }
-  if (!changed && !MustEndEligibility(now)) return std::nullopt;
+  if (!changed && !MustEndEligibility(now) && !MustReportSynced())
+    return std::nullopt;
   std::copy_if(members_.isr.begin(), members_.isr.end(),
                std::inserter(isr, isr.begin()), stays);
   std::optional<IsrProposal> proposal = ProposalOf(isr);
@@ -304,10 +312,11 @@ std::optional<IsrProposal> LeaderState::ProposalOf(
                                         ? *live
                                         : follower->epoch});
     Offset durable = own_.durable;
-    if (broker != options_.self) {
-      durable = follower != nullptr && follower->ends.has_value()
-                    ? follower->ends->durable
-                    : Offset(0);
+    if (follower != nullptr && follower->ends.has_value()) {
+      durable = follower->ends->durable;
+    } else if (broker != options_.self) {
+      // A follower without a report is in sync, so the metadata speaks for it.
+      durable = members_.synced ? high_watermark_ : Offset(0);
     }
     proposal.synced = proposal.synced && durable >= high_watermark_;
   }
@@ -349,7 +358,7 @@ void LeaderState::OnProposalRefused(PartitionEpoch proposed, bool in_doubt,
 }
 
 bool LeaderState::NeedsTick() const {
-  if (HasEnough() && !MayCommit()) return true;
+  if ((HasEnough() && !MayCommit()) || MustReportSynced()) return true;
   for (const BrokerId broker : members_.isr) {
     if (broker == options_.self) continue;
     const auto found = followers_.find(broker);

@@ -21,6 +21,11 @@
 // If none of them joins within kEligibleWaitMax, the leader proposes the
 // present replicas.
 //
+// After a change to flush=disk, the leader also proposes the present replicas,
+// as soon as they have synced everything. The controller then trusts their logs
+// after a crash. It ends all eligibility when it first hears that, so the news
+// must not wait until a follower leaves.
+//
 // Joining: a follower that reached the end of the log within the last 500 ms
 // becomes a joining one. The high watermark then waits for it, for at most 1 s,
 // because otherwise a slightly slower follower would never be at the high
@@ -106,6 +111,8 @@ struct Members {
   std::optional<Offset> trimmed = std::nullopt;
   // Replicas that are not in sync, but may be elected.
   std::vector<BrokerId> eligible = {};
+  // Every committed record is on the disks of `isr`.
+  bool synced = false;
 
   bool operator==(const Members&) const = default;
 };
@@ -253,6 +260,8 @@ class LeaderState {
   bool MayCommit() const { return HasEnough() && members_.eligible.empty(); }
   // Whether only eligible replicas prevent commits, and none may join soon.
   bool MustEndEligibility(absl::Duration now) const;
+  // Whether the partition is synced, and the metadata does not say so yet.
+  bool MustReportSynced() const;
   std::optional<BrokerEpoch> LiveEpoch(BrokerId broker) const;
   // Whether the high watermark waits for this follower.
   bool IsCounted(BrokerId broker, const Follower& follower) const;

@@ -421,6 +421,7 @@ void CopyingCluster::Propose(int32_t broker,
             change->set_leader(proposal.successor());
             return;
           }
+          change->set_synced(proposal.synced());
           change->set_has_isr(true);
           for (const auto& member : proposal.isr()) {
             change->add_isr(member.broker_id());

@@ -64,7 +64,7 @@ class LeaderStateTest : public testing::Test {
 
   using Brokers = std::vector<BrokerId>;
   absl::Duration now_ = absl::Seconds(1000);
-  Members members_;
+  Members members_{.synced = true};
   std::optional<LeaderState> state_;
 };
 
@@ -135,6 +135,45 @@ TEST_F(LeaderStateTest, WithFlushOsNoProposalSaysThatRecordsAreSynced) {
     ASSERT_TRUE(proposal.has_value());
     EXPECT_EQ(proposal->synced, flush == FlushMode::kDisk);
   }
+}
+
+TEST_F(LeaderStateTest, AFollowerWithoutAConnectionIsAsSyncedAsItWasBefore) {
+  for (const bool synced : {true, false}) {
+    members_.synced = synced;
+    Lead({kLeader, kSecond, kThird});
+    Connect(kThird);
+    state_->OnFollowerGone(kThird, /*failed=*/true, now_);
+    const auto proposal = state_->Propose(now_);
+    ASSERT_TRUE(proposal.has_value());
+    ASSERT_EQ(proposal->isr.size(), 2u);
+    EXPECT_EQ(proposal->synced, synced);
+  }
+}
+
+TEST_F(LeaderStateTest, AfterFlushOsItSaysWhenAllHaveSyncedEverything) {
+  members_.synced = false;
+  Lead({kLeader, kSecond}, /*needed=*/2, Ends(100, 100), /*known=*/80);
+  Connect(kSecond);
+  Report(kSecond, 100, 90);
+  EXPECT_EQ(Proposed(), Brokers()) << "the last leader may have committed 100";
+  Report(kSecond, 100, 100);
+  EXPECT_TRUE(state_->NeedsTick());
+  const auto proposal = state_->Propose(now_);
+  ASSERT_TRUE(proposal.has_value());
+  EXPECT_TRUE(proposal->synced);
+  EXPECT_EQ(proposal->isr.size(), 2u);
+
+  members_.synced = true;
+  Commit({kLeader, kSecond});
+  EXPECT_EQ(Proposed(), Brokers());
+  EXPECT_FALSE(state_->NeedsTick());
+}
+
+TEST_F(LeaderStateTest, NoReplicaLosesItsEligibilityForAReportOfSyncs) {
+  members_.synced = false;
+  members_.eligible = {kSecond};
+  Lead({kLeader}, /*needed=*/2);
+  EXPECT_EQ(Proposed(), Brokers());
 }
 
 TEST_F(LeaderStateTest, ItStandsStillBelowTheMinimumOfInSyncReplicas) {
