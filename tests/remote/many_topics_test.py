@@ -6,6 +6,7 @@
 import itertools
 import os
 import re
+import subprocess
 import sys
 import unittest
 
@@ -90,7 +91,10 @@ class ManyTopicsTest(unittest.TestCase):
         nodes.destroy()
         nodes.start_all()
         requests = slow.requests
-        nodes.restore()
+        # This restore can take longer than `nodes.restore` allows.
+        subprocess.run(['barnabas', 'cluster', 'restore', '--brokers', '3',
+                        '--config', f'{nodes.folder}/100.yaml', '--yes'],
+                       check=True, timeout=600)
         print(f'the restore has sent {slow.requests - requests} requests')
         self.assertLess(slow.requests - requests, len(TOPICS))
         for topic in ['ledger', *TOPICS[::250]]:
