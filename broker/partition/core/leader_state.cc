@@ -257,11 +257,27 @@ bool LeaderState::MustEndEligibility(absl::Duration now) const {
              [this](BrokerId id) { return LiveEpoch(id).has_value(); });
 }
 
+bool LeaderState::IsSynced(const std::vector<BrokerId>& isr) const {
+  // With flush=os, later records will be committed without a sync.
+  if (options_.flush != FlushMode::kDisk) return false;
+  // Earlier leaders may have committed more than this one knows. Those records
+  // are only known to be on disk if the metadata says so.
+  const Offset committed = members_.synced
+                               ? high_watermark_
+                               : std::max(high_watermark_, epoch_start_);
+  return std::all_of(isr.begin(), isr.end(), [&](BrokerId broker) {
+    if (broker == options_.self) return own_.durable >= committed;
+    const auto found = followers_.find(broker);
+    // A follower without a report is in sync, so the metadata speaks for it.
+    if (found == followers_.end() || !found->second.ends.has_value())
+      return members_.synced;
+    return found->second.ends->durable >= committed;
+  });
+}
+
 bool LeaderState::MustReportSynced() const {
-  // Earlier leaders may have committed more than this one knows.
-  return !members_.synced && options_.flush == FlushMode::kDisk &&
-         members_.eligible.empty() && LiveEpoch(options_.self).has_value() &&
-         IsDurableOnAll(std::max(high_watermark_, epoch_start_));
+  return !members_.synced && members_.eligible.empty() &&
+         LiveEpoch(options_.self).has_value() && IsSynced(members_.isr);
 }
 
 std::optional<IsrProposal> LeaderState::Propose(absl::Duration now) {
@@ -299,8 +315,7 @@ std::optional<IsrProposal> LeaderState::ProposalOf(
     const std::vector<BrokerId>& isr) const {
   IsrProposal proposal;
   proposal.partition_epoch = members_.partition_epoch;
-  // With flush=os, later records will be committed without a sync.
-  proposal.synced = options_.flush == FlushMode::kDisk;
+  proposal.synced = IsSynced(isr);
   for (const BrokerId broker : isr) {
     const std::optional<BrokerEpoch> live = LiveEpoch(broker);
     // This broker itself may be fenced in the metadata that it has applied.
@@ -311,14 +326,6 @@ std::optional<IsrProposal> LeaderState::ProposalOf(
     proposal.isr.push_back({broker, follower == nullptr || !follower->connected
                                         ? *live
                                         : follower->epoch});
-    Offset durable = own_.durable;
-    if (follower != nullptr && follower->ends.has_value()) {
-      durable = follower->ends->durable;
-    } else if (broker != options_.self) {
-      // A follower without a report is in sync, so the metadata speaks for it.
-      durable = members_.synced ? high_watermark_ : Offset(0);
-    }
-    proposal.synced = proposal.synced && durable >= high_watermark_;
   }
   return proposal;
 }

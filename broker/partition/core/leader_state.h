@@ -21,10 +21,11 @@
 // If none of them joins within kEligibleWaitMax, the leader proposes the
 // present replicas.
 //
-// After a change to flush=disk, the leader also proposes the present replicas,
-// as soon as they have synced everything. The controller then trusts their logs
-// after a crash. It ends all eligibility when it first hears that, so the news
-// must not wait until a follower leaves.
+// Each proposal says whether its replicas have synced all committed records. If
+// they have, the controller trusts their logs after a crash. The first such
+// proposal also clears the eligible replicas. If it removed the last follower,
+// nobody could replace the leader. After a change to flush=disk, the leader
+// therefore proposes the present replicas as soon as they have synced.
 //
 // Joining: a follower that reached the end of the log within the last 500 ms
 // becomes a joining one. The high watermark then waits for it, for at most 1 s,
@@ -260,6 +261,8 @@ class LeaderState {
   bool MayCommit() const { return HasEnough() && members_.eligible.empty(); }
   // Whether only eligible replicas prevent commits, and none may join soon.
   bool MustEndEligibility(absl::Duration now) const;
+  // Whether these replicas have synced all records that may be committed.
+  bool IsSynced(const std::vector<BrokerId>& isr) const;
   // Whether the partition is synced, and the metadata does not say so yet.
   bool MustReportSynced() const;
   std::optional<BrokerEpoch> LiveEpoch(BrokerId broker) const;

@@ -169,6 +169,22 @@ TEST_F(LeaderStateTest, AfterFlushOsItSaysWhenAllHaveSyncedEverything) {
   EXPECT_FALSE(state_->NeedsTick());
 }
 
+TEST_F(LeaderStateTest, ANewLeaderCountsWhatTheLastOneMayHaveCommitted) {
+  members_.synced = false;
+  for (const auto& [own, second] :
+       {std::pair(90, 100), {100, 90}, {100, 100}}) {
+    Lead({kLeader, kSecond, kThird}, /*needed=*/2, Ends(100, own),
+         /*known=*/80);
+    Connect(kSecond);
+    Report(kSecond, 100, second);
+    Connect(kThird);
+    state_->OnFollowerGone(kThird, /*failed=*/true, now_);
+    const auto proposal = state_->Propose(now_);
+    ASSERT_TRUE(proposal.has_value());
+    EXPECT_EQ(proposal->synced, own == 100 && second == 100);
+  }
+}
+
 TEST_F(LeaderStateTest, NoReplicaLosesItsEligibilityForAReportOfSyncs) {
   members_.synced = false;
   members_.eligible = {kSecond};
