@@ -19,9 +19,12 @@ bool AffectsPartitions(const internal::v1::ClusterRecord& record) {
          key == "unclean.leader.election.enable";
 }
 
-// `settings` are those after the change.
+// `present` are the settings before the change, and `settings` those after it.
 void PlanTopic(const image::ClusterImage& image, const image::TopicState& topic,
-               ElectionSettings& settings, Records& records) {
+               ElectionSettings& present, ElectionSettings& settings,
+               Records& records) {
+  const bool stops_syncing =
+      present.SyncsBatches(topic.id) && !settings.SyncsBatches(topic.id);
   const auto may_lead = [&](BrokerId id) { return IsLive(image, id); };
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const image::PartitionState& before = topic.partitions[i];
@@ -32,8 +35,12 @@ void PlanTopic(const image::ClusterImage& image, const image::TopicState& topic,
     }
     if (!settings.SyncsBatches(topic.id)) after.synced = false;
     if (settings.AllowsUnclean(topic.id)) ElectUnclean(image, may_lead, after);
-    AddDifference({topic.id, PartitionIndex(static_cast<int32_t>(i))}, before,
-                  after, records);
+    const TopicPartition key{topic.id, PartitionIndex(static_cast<int32_t>(i))};
+    AddDifference(key, before, after, records);
+    // A proposal that says "synced" may be on its way. A new partition epoch
+    // keeps it from being accepted after the topic has returned to flush=disk.
+    if (stops_syncing && before == after && before.HasLeader())
+      AddPartitionChange(key, records);
   }
 }
 
@@ -53,13 +60,14 @@ absl::StatusOr<Records> PlanSettingEffects(const PlanContext& context,
   ASSIGN_OR_RETURN(const image::ClusterImage after,
                    image::ReplayEntry(context.image, entry, context.offset,
                                       context.image.term()));
+  ElectionSettings present(context.image);
   ElectionSettings changed(after);
   if (topic != nullptr) {
-    PlanTopic(context.image, *topic, changed, records);
+    PlanTopic(context.image, *topic, present, changed, records);
     return records;
   }
   context.image.ForEachTopic([&](const image::TopicState& each) {
-    PlanTopic(context.image, each, changed, records);
+    PlanTopic(context.image, each, present, changed, records);
   });
   return records;
 }

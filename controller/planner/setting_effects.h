@@ -6,7 +6,8 @@
 //   |---------------------------------------|---------------------------------|
 //   | lower min.insync.replicas             | with enough members in sync now,|
 //   |                                       | no replica stays eligible       |
-//   | the topic no longer syncs (flush=os)  | are no longer marked as synced  |
+//   | the topic no longer syncs (flush=os)  | are no longer marked as synced, |
+//   |                                       | and refuse earlier proposals    |
 //   | unclean.leader.election.enable=true   | without a leader elect any live |
 //   |                                       | replica                         |
 //

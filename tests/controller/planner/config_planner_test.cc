@@ -296,6 +296,24 @@ TEST(SettingEffects, AClusterSettingConcernsTopicsWithoutTheirOwn) {
   EXPECT_TRUE(builder.image().FindTopic("own")->partitions[0].synced);
 }
 
+TEST(SettingEffects, FlushOsOutdatesTheProposalsOfAnUnsyncedPartition) {
+  ImageBuilder builder = ReplicatedCluster();
+  // Returns whether the change has raised the partition epoch.
+  const auto outdates = [&](const std::string& flush) {
+    const PartitionEpoch before = FirstPartition(builder).partition_epoch;
+    const auto planned =
+        PlanAlterTopics(ContextOf(builder), AlterRequest("t", "flush", flush));
+    EXPECT_TRUE(planned.ok()) << planned.status();
+    if (planned.ok()) Apply(planned->records, builder);
+    return FirstPartition(builder).partition_epoch != before;
+  };
+  outdates("os");
+  EXPECT_FALSE(outdates("disk"));
+  ASSERT_FALSE(FirstPartition(builder).synced);
+  EXPECT_TRUE(outdates("os"));
+  EXPECT_FALSE(outdates("os"));
+}
+
 TEST(SettingEffects, AllowingLossesElectsLeadersAtOnce) {
   ImageBuilder builder = ReplicatedCluster();
   SetRoles({{1}, {}, -1}, builder);
