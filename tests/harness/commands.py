@@ -33,10 +33,10 @@ def prepare(programs):
     return home
 
 
-def run(command, check=True, feed=''):
+def run(command, check=True, feed='', timeout_s=120):
     """Runs a line of bash or a list of words. With `check`, it must succeed."""
     words = ['bash', '-c', command] if isinstance(command, str) else command
-    done = subprocess.run(words, input=feed, text=True, timeout=120,
+    done = subprocess.run(words, input=feed, text=True, timeout=timeout_s,
                           capture_output=True, check=False)
     if check and done.returncode != 0:
         raise AssertionError('%s: %d\n%s%s' % (

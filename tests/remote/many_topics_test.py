@@ -6,7 +6,6 @@
 import itertools
 import os
 import re
-import subprocess
 import sys
 import unittest
 
@@ -91,10 +90,7 @@ class ManyTopicsTest(unittest.TestCase):
         nodes.destroy()
         nodes.start_all()
         requests = slow.requests
-        # This restore can take longer than `nodes.restore` allows.
-        subprocess.run(['barnabas', 'cluster', 'restore', '--brokers', '3',
-                        '--config', f'{nodes.folder}/100.yaml', '--yes'],
-                       check=True, timeout=600)
+        nodes.restore(timeout_s=600)
         print(f'the restore has sent {slow.requests - requests} requests')
         self.assertLess(slow.requests - requests, len(TOPICS))
         for topic in ['ledger', *TOPICS[::250]]:

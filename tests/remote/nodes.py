@@ -113,9 +113,10 @@ class Nodes(contextlib.ExitStack):
         self.cli(f'config set cluster {settings}')
         return self
 
-    def restore(self, flags='', check=True):
+    def restore(self, flags='', check=True, **options):
         done = run(f'barnabas cluster restore --config {self.folder}/100.yaml '
-                   f'--brokers {len(self.brokers)} --yes {flags}', check=False)
+                   f'--brokers {len(self.brokers)} --yes {flags}', check=False,
+                   **options)
         assert not check or done.returncode == 0, (
             done.stderr + self.logs() + self.findings())
         return done
