@@ -453,6 +453,7 @@ void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
   const bool configure = !fresh && partition->settings() != settings;
   partition->loop()->PostAlways(
       [partition, leadership, settings, configure, round] {
+        // A leader must not use a new partition epoch with an old flush mode.
         if (configure) partition->Configure(settings);
         partition->Lead(leadership);
       });

@@ -19,12 +19,12 @@ bool AffectsPartitions(const internal::v1::ClusterRecord& record) {
          key == "unclean.leader.election.enable";
 }
 
-// `present` are the settings before the change, and `settings` those after it.
+// `settings` are those after the change.
 void PlanTopic(const image::ClusterImage& image, const image::TopicState& topic,
-               ElectionSettings& present, ElectionSettings& settings,
+               ElectionSettings& old_settings, ElectionSettings& settings,
                Records& records) {
   const bool stops_syncing =
-      present.SyncsBatches(topic.id) && !settings.SyncsBatches(topic.id);
+      old_settings.SyncsBatches(topic.id) && !settings.SyncsBatches(topic.id);
   const auto may_lead = [&](BrokerId id) { return IsLive(image, id); };
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const image::PartitionState& before = topic.partitions[i];
@@ -60,14 +60,14 @@ absl::StatusOr<Records> PlanSettingEffects(const PlanContext& context,
   ASSIGN_OR_RETURN(const image::ClusterImage after,
                    image::ReplayEntry(context.image, entry, context.offset,
                                       context.image.term()));
-  ElectionSettings present(context.image);
+  ElectionSettings unchanged(context.image);
   ElectionSettings changed(after);
   if (topic != nullptr) {
-    PlanTopic(context.image, *topic, present, changed, records);
+    PlanTopic(context.image, *topic, unchanged, changed, records);
     return records;
   }
   context.image.ForEachTopic([&](const image::TopicState& each) {
-    PlanTopic(context.image, each, present, changed, records);
+    PlanTopic(context.image, each, unchanged, changed, records);
   });
   return records;
 }

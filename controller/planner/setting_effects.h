@@ -7,7 +7,7 @@
 //   | lower min.insync.replicas             | with enough members in sync now,|
 //   |                                       | no replica stays eligible       |
 //   | the topic no longer syncs (flush=os)  | are no longer marked as synced, |
-//   |                                       | and refuse earlier proposals    |
+//   |                                       | and get a new partition epoch   |
 //   | unclean.leader.election.enable=true   | without a leader elect any live |
 //   |                                       | replica                         |
 //

@@ -257,9 +257,10 @@ bool LeaderState::MustEndEligibility(absl::Duration now) const {
              [this](BrokerId id) { return LiveEpoch(id).has_value(); });
 }
 
-bool LeaderState::IsSynced(const std::vector<BrokerId>& isr) const {
+bool LeaderState::MayReportSynced(const std::vector<BrokerId>& isr) const {
   // With flush=os, later records will be committed without a sync.
   if (options_.flush != FlushMode::kDisk) return false;
+  if (!members_.synced && std::ssize(isr) < members_.needed) return false;
   // Earlier leaders may have committed more than this one knows. Those records
   // are only known to be on disk if the metadata says so.
   const Offset committed = members_.synced
@@ -277,7 +278,7 @@ bool LeaderState::IsSynced(const std::vector<BrokerId>& isr) const {
 
 bool LeaderState::MustReportSynced() const {
   return !members_.synced && members_.eligible.empty() &&
-         LiveEpoch(options_.self).has_value() && IsSynced(members_.isr);
+         LiveEpoch(options_.self).has_value() && MayReportSynced(members_.isr);
 }
 
 std::optional<IsrProposal> LeaderState::Propose(absl::Duration now) {
@@ -315,7 +316,7 @@ std::optional<IsrProposal> LeaderState::ProposalOf(
     const std::vector<BrokerId>& isr) const {
   IsrProposal proposal;
   proposal.partition_epoch = members_.partition_epoch;
-  proposal.synced = IsSynced(isr);
+  proposal.synced = MayReportSynced(isr);
   for (const BrokerId broker : isr) {
     const std::optional<BrokerEpoch> live = LiveEpoch(broker);
     // This broker itself may be fenced in the metadata that it has applied.

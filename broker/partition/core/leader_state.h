@@ -21,11 +21,12 @@
 // If none of them joins within kEligibleWaitMax, the leader proposes the
 // present replicas.
 //
-// Each proposal says whether its replicas have synced all committed records. If
-// they have, the controller trusts their logs after a crash. The first such
-// proposal also clears the eligible replicas. If it removed the last follower,
-// nobody could replace the leader. After a change to flush=disk, the leader
-// therefore proposes the present replicas as soon as they have synced.
+// With flush=disk, a proposal also says whether its replicas have synced all
+// committed records. The controller then marks the partition as synced, and
+// trusts their logs after a crash. After a change from flush=os, the leader
+// proposes the present replicas as soon as they have synced. It does not ask
+// for a new mark with fewer than `needed` replicas, because the controller
+// would clear the eligible ones, and nobody could replace a cut-off leader.
 //
 // Joining: a follower that reached the end of the log within the last 500 ms
 // becomes a joining one. The high watermark then waits for it, for at most 1 s,
@@ -261,8 +262,8 @@ class LeaderState {
   bool MayCommit() const { return HasEnough() && members_.eligible.empty(); }
   // Whether only eligible replicas prevent commits, and none may join soon.
   bool MustEndEligibility(absl::Duration now) const;
-  // Whether these replicas have synced all records that may be committed.
-  bool IsSynced(const std::vector<BrokerId>& isr) const;
+  // Whether a proposal of `isr` may say that the partition is synced.
+  bool MayReportSynced(const std::vector<BrokerId>& isr) const;
   // Whether the partition is synced, and the metadata does not say so yet.
   bool MustReportSynced() const;
   std::optional<BrokerEpoch> LiveEpoch(BrokerId broker) const;

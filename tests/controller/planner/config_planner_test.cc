@@ -307,7 +307,7 @@ TEST(SettingEffects, FlushOsOutdatesTheProposalsOfAnUnsyncedPartition) {
     if (planned.ok()) Apply(planned->records, builder);
     return FirstPartition(builder).partition_epoch != before;
   };
-  outdates("os");
+  EXPECT_TRUE(outdates("os"));
   EXPECT_FALSE(outdates("disk"));
   ASSERT_FALSE(FirstPartition(builder).synced);
   EXPECT_TRUE(outdates("os"));

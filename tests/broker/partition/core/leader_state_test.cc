@@ -61,6 +61,14 @@ class LeaderStateTest : public testing::Test {
     }
     return brokers;
   }
+  // Returns the proposal that follows the failure of this follower.
+  IsrProposal ProposalWithout(BrokerId broker) {
+    Connect(broker);
+    state_->OnFollowerGone(broker, /*failed=*/true, now_);
+    IsrProposal proposal = state_->Propose(now_).value_or(IsrProposal());
+    EXPECT_EQ(proposal.isr.size(), members_.isr.size() - 1);
+    return proposal;
+  }
 
   using Brokers = std::vector<BrokerId>;
   absl::Duration now_ = absl::Seconds(1000);
@@ -141,12 +149,7 @@ TEST_F(LeaderStateTest, AFollowerWithoutAConnectionIsAsSyncedAsItWasBefore) {
   for (const bool synced : {true, false}) {
     members_.synced = synced;
     Lead({kLeader, kSecond, kThird});
-    Connect(kThird);
-    state_->OnFollowerGone(kThird, /*failed=*/true, now_);
-    const auto proposal = state_->Propose(now_);
-    ASSERT_TRUE(proposal.has_value());
-    ASSERT_EQ(proposal->isr.size(), 2u);
-    EXPECT_EQ(proposal->synced, synced);
+    EXPECT_EQ(ProposalWithout(kThird).synced, synced);
   }
 }
 
@@ -170,25 +173,38 @@ TEST_F(LeaderStateTest, AfterFlushOsItSaysWhenAllHaveSyncedEverything) {
 }
 
 TEST_F(LeaderStateTest, ANewLeaderCountsWhatTheLastOneMayHaveCommitted) {
-  members_.synced = false;
-  for (const auto& [own, second] :
-       {std::pair(90, 100), {100, 90}, {100, 100}}) {
-    Lead({kLeader, kSecond, kThird}, /*needed=*/2, Ends(100, own),
+  const auto says_synced = [&](int64_t own_durable, int64_t second_durable) {
+    Lead({kLeader, kSecond, kThird}, /*needed=*/2, Ends(100, own_durable),
          /*known=*/80);
     Connect(kSecond);
-    Report(kSecond, 100, second);
-    Connect(kThird);
-    state_->OnFollowerGone(kThird, /*failed=*/true, now_);
-    const auto proposal = state_->Propose(now_);
-    ASSERT_TRUE(proposal.has_value());
-    EXPECT_EQ(proposal->synced, own == 100 && second == 100);
+    Report(kSecond, 100, second_durable);
+    return ProposalWithout(kThird).synced;
+  };
+  EXPECT_TRUE(says_synced(90, 90)) << "only synced records were committed";
+  members_.synced = false;
+  EXPECT_FALSE(says_synced(90, 100));
+  EXPECT_FALSE(says_synced(100, 90));
+  EXPECT_TRUE(says_synced(100, 100));
+}
+
+TEST_F(LeaderStateTest, AHighWatermarkOfZeroProvesNoSyncOfAFollower) {
+  members_.synced = false;
+  Lead({kLeader, kSecond, kThird}, /*needed=*/2, Ends(100, 100), /*known=*/0);
+  EXPECT_FALSE(ProposalWithout(kThird).synced);
+}
+
+TEST_F(LeaderStateTest, BelowTheMinimumItKeepsTheMarkButAsksForNoNewOne) {
+  for (const bool synced : {true, false}) {
+    members_.synced = synced;
+    Lead({kLeader, kSecond}, /*needed=*/2);
+    EXPECT_EQ(ProposalWithout(kSecond).synced, synced);
   }
 }
 
 TEST_F(LeaderStateTest, NoReplicaLosesItsEligibilityForAReportOfSyncs) {
   members_.synced = false;
   members_.eligible = {kSecond};
-  Lead({kLeader}, /*needed=*/2);
+  Lead({kLeader});
   EXPECT_EQ(Proposed(), Brokers());
 }
 
