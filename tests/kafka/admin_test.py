@@ -42,6 +42,9 @@ class AdminTest(dev_cluster.ClusterTest):
 
     def call(self, api, broker=100, **fields):
         with wire.Connection(self.addresses[broker]) as connection:
+            # The broker may use all the time that the request allows.
+            connection.socket.settimeout(
+                wire.PATIENCE_S + fields.get('timeout_ms', 0) / 1000)
             return connection.call(api, **fields)
 
     def create(self, name, *replicas, settings=None):

@@ -95,7 +95,11 @@ class FloodsTest(cluster.WireTest):
                 session_epoch=0)),
             lambda: flood('Produce', produce((topic, 0, batch()))),
             lambda: flood('OffsetCommit', messages.commit('g', (topic, 0, 1))))
-        wait_for('closed sockets', lambda: self.descriptors() < before + 10, 20)
+        # A slow broker needs long for all requests, but it keeps closing
+        # sockets. Sockets that stayed until their fetches end would take 30 s.
+        while (left := self.descriptors()) >= before + 10:
+            wait_for('closed sockets',
+                     lambda left=left: self.descriptors() < left, 20)
         self.assertLess(self.memory.peak(), KEPT_MIB)
 
     def test_incomplete_requests(self):
