@@ -95,8 +95,8 @@ class FloodsTest(cluster.WireTest):
                 session_epoch=0)),
             lambda: flood('Produce', produce((topic, 0, batch()))),
             lambda: flood('OffsetCommit', messages.commit('g', (topic, 0, 1))))
-        # A slow broker needs long for all requests, but it keeps closing
-        # sockets. Sockets that stayed until their fetches end would take 30 s.
+        # Even a slow broker keeps closing sockets. If it waited for the fetches
+        # to end, it would close none for 30 s.
         while (left := self.descriptors()) >= before + 10:
             wait_for('closed sockets',
                      lambda left=left: self.descriptors() < left, 20)
