@@ -5,6 +5,7 @@ tests show the rest: replicas, large requests, and what only Barnabas has.
 """
 
 import concurrent.futures
+import os
 import re
 import unittest
 
@@ -349,6 +350,17 @@ class AdminTest(dev_cluster.ClusterTest):
             self.assertEqual([UNKNOWN_TOPIC], codes(self.call(
                 'DeleteTopics', topics=[{'name': text}]).responses))
 
+    def alter_all(self, resources):
+        results = codes(
+            self.call('AlterConfigs', resources=resources).responses)
+        # AlterConfigs cannot ask for more than the broker's 25 s, in which a
+        # cluster with a sanitizer may finish only some of the items.
+        if 'BARNABAS_SANITIZER' in os.environ and {*results} == {0, TIMED_OUT}:
+            self.alter_all([item for item, code in zip(
+                resources, results, strict=True) if code == TIMED_OUT])
+        else:
+            self.assertEqual([0] * len(resources), results)
+
     def test_more_items_than_one_call_of_the_controller_has(self):
         names = [f'many-{i}' for i in range(1010)]
         done = [0] * len(names)
@@ -358,22 +370,24 @@ class AdminTest(dev_cluster.ClusterTest):
             new_topic('wide', 1, 4)])
         self.assertEqual([INVALID_REQUEST, *done, INVALID_FACTOR],
                          codes(answer.topics))
-        self.assertEqual(done, codes(self.call('AlterConfigs', resources=[
+        self.alter_all([
             resource(name, configs=pairs({'segment.ms': str(10_000 + i)}))
-            for i, name in enumerate(names)]).responses))
+            for i, name in enumerate(names)])
         self.assertEqual(('11009', OF_TOPIC),
                          self.settings(names[-1])['segment.ms'])
         self.assertEqual(done, codes(self.call(
-            'CreatePartitions', validate_only=True, topics=[
+            'CreatePartitions', timeout_ms=120_000, validate_only=True, topics=[
                 {'name': name, 'count': 100, 'assignments': None}
                 for name in names]).results))
-        answer = self.call('ElectLeaders', topic_partitions=[
-            {'topic': name, 'partitions': [0]} for name in names])
+        answer = self.call(
+            'ElectLeaders', timeout_ms=120_000, topic_partitions=[
+                {'topic': name, 'partitions': [0]} for name in names])
         self.assertEqual([[ELECTION_NOT_NEEDED]] * len(names), [
             codes(topic.partition_result)
             for topic in answer.replica_election_results])
-        answer = self.call('AlterPartitionReassignments', topics=[
-            {'name': name, 'partitions': [{}]} for name in names])
+        answer = self.call(
+            'AlterPartitionReassignments', timeout_ms=120_000,
+            topics=[{'name': name, 'partitions': [{}]} for name in names])
         self.assertEqual([[NO_REASSIGNMENT]] * len(names), [
             codes(topic.partitions) for topic in answer.responses])
         self.assertEqual(done, codes(self.call(
@@ -383,7 +397,7 @@ class AdminTest(dev_cluster.ClusterTest):
 
     def test_more_partitions_than_one_call_of_the_controller_has(self):
         self.assertEqual([0] * 4, codes(self.call(
-            'CreateTopics', validate_only=True,
+            'CreateTopics', timeout_ms=120_000, validate_only=True,
             topics=[new_topic(f'large-{count}', count)
                     for count in (8998, 10_000, 9999, 9998)]).topics))
 
