@@ -136,6 +136,8 @@ class SchemasTest(dev_cluster.ClusterTest):
         page.see('"limit"', 'ins')
 
     def test_a_long_difference_folds_its_equal_lines(self):
+        # With a sanitizer, a compatibility check can exceed its time limit.
+        run('barnabas schema set-level wide none')
         for kind in ('int', 'long'):
             register('wide', order(*(
                 {'name': f'f{i}', 'type': kind if i == 2500 else 'int'}
