@@ -1,7 +1,8 @@
 """Compares the latency of produce during automatic moves with that at rest.
 
-    balance_speed.py BARNABAS BROKER CONTROLLER [--rounds N] [--limit BYTES]
-        [--repair]
+    TEST_TMPDIR=$(mktemp -d) tests/harness/run_python.sh \\
+        tests/bench/balance_speed.py BARNABAS BROKER CONTROLLER \\
+        [--rounds N] [--limit BYTES] [--megabytes N] [--repair]
 
 In each round a fourth broker gets its share of an idle topic and of the topic
 that is being written. Both topics have the default settings. The moves last
